@@ -122,8 +122,8 @@ func ratios(rows []result) {
 	if len(others) == 0 {
 		return
 	}
-	fmt.Println("\n| Letterlock against | size | c | cycles/s | server CPU per cycle | its wrap p50 ms |")
-	fmt.Println("|---|---|---|---|---|---|")
+	fmt.Println("\n| Letterlock against | size | c | cycles/s | peer's | ratio | CPU-s/1,000 | peer's | ratio | wrap p50 ms | peer's | goal |")
+	fmt.Println("|---|---|---|---|---|---|---|---|---|---|---|---|")
 	for _, other := range others {
 		theirs, _ := mediansOf(rows, func(r result) bool { return r.label() == other.label() && r.isLike(other) })
 		ourStore := map[string]string{memoryStorage: memoryStore, raftStorage: diskStore}[other.Store]
@@ -131,8 +131,9 @@ func ratios(rows []result) {
 			return r.Peer == letterlockName && r.Store == ourStore && r.Replicas == 1 && r.Stored == 0 && r.isLike(other)
 		})
 		if found {
-			fmt.Printf("| %s | %d | %d | %.2f times | %.2f times | %.1f |\n", other.label(), other.SizeBytes, other.Concurrency,
-				ours.speed/theirs.speed, ours.cpu/theirs.cpu, ours.wrap)
+			fmt.Printf("| %s | %d | %d | %.0f | %.0f | %.2f | %.2f | %.2f | %.2f | %.1f | %.1f | %s |\n", other.label(), other.SizeBytes, other.Concurrency,
+				ours.speed, theirs.speed, ours.speed/theirs.speed, ours.cpu, theirs.cpu, ours.cpu/theirs.cpu, ours.wrap, theirs.wrap,
+				verdict(load{ourStore, other.SizeBytes, other.Concurrency}, ours, theirs))
 		}
 	}
 }
