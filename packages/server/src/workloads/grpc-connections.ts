@@ -30,7 +30,11 @@ export function createGrpcPlaces({
 
 /** Cuts every connection whose certificate names the pod: also one that is no longer valid may have calls under way. */
 export function cutOffPod(listener: Pick<GrpcListener, 'closeWhere'>, podUid: string): void {
+  const name = `/pod/${podUid}`;
+  // A name stands in DER as it is. To parse the certificates of thousands of other agents would stop the server for each pod that ends.
   listener.closeWhere(
-    ({ certificate }) => new X509Certificate(certificate).subjectAltName?.endsWith(`/pod/${podUid}`) === true,
+    ({ certificate }) =>
+      Buffer.from(certificate).includes(name) &&
+      new X509Certificate(certificate).subjectAltName?.endsWith(name) === true,
   );
 }
