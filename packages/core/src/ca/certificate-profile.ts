@@ -3,6 +3,7 @@ import {
   dateOfSeconds,
   fillPublicRandom,
   publicKeyInfo,
+  publicOf,
   signingCryptoKey,
   type SigningKey,
   type VerifyingKey,
@@ -58,24 +59,34 @@ export async function authorityExtensions(trustDomain: string, key: VerifyingKey
   ];
 }
 
+/** What all leaves of an authority say, by its key: making it takes longer than signing. */
+const sharedExtensions = new WeakMap<SigningKey, ReturnType<typeof makeSharedExtensions>>();
+
 /** A leaf: a workload for both directions, or the service for one. */
 export async function leafExtensions(o: {
   readonly names: readonly AlternativeName[];
   readonly isForClients: boolean;
-  readonly issuerKey: VerifyingKey;
+  readonly issuerKey: SigningKey;
 }): Promise<readonly Extension[]> {
   const { names, isForClients, issuerKey } = o;
-  return [
-    new BasicConstraintsExtension(false, undefined, true),
-    new KeyUsagesExtension(KeyUsageFlags.digitalSignature, true),
-    new ExtendedKeyUsageExtension([
-      ...(isForClients ? [ExtendedKeyUsage.clientAuth] : []),
-      ExtendedKeyUsage.serverAuth,
-    ]),
-    // Critical, because the subject is empty. RFC 5280 §4.2.1.6
-    new SubjectAlternativeNameExtension([...names], true),
-    await AuthorityKeyIdentifierExtension.create(publicKeyInfo(issuerKey)),
-  ];
+  if (!sharedExtensions.has(issuerKey)) sharedExtensions.set(issuerKey, makeSharedExtensions(issuerKey));
+  const { constraints, usage, forBoth, forServers, issuer } = await sharedExtensions.get(issuerKey)!;
+  // Critical, because the subject is empty. RFC 5280 §4.2.1.6
+  const named = new SubjectAlternativeNameExtension([...names], true);
+  return [constraints, usage, isForClients ? forBoth : forServers, named, issuer];
+}
+
+async function makeSharedExtensions(
+  issuerKey: SigningKey,
+): Promise<Record<'constraints' | 'usage' | 'forBoth' | 'forServers' | 'issuer', Extension>> {
+  const { clientAuth, serverAuth } = ExtendedKeyUsage;
+  return {
+    constraints: new BasicConstraintsExtension(false, undefined, true),
+    usage: new KeyUsagesExtension(KeyUsageFlags.digitalSignature, true),
+    forBoth: new ExtendedKeyUsageExtension([clientAuth, serverAuth]),
+    forServers: new ExtendedKeyUsageExtension([serverAuth]),
+    issuer: await AuthorityKeyIdentifierExtension.create(publicKeyInfo(publicOf(issuerKey))),
+  };
 }
 
 /** 16 bytes; the first is 0x40 to 0x7f, so that the number is positive and has no leading zero. */

@@ -1,5 +1,5 @@
 /** Issues certificates: to a proven workload in its own name, and to the service for its listeners. No name of a request is signed. @module */
-import { publicOf, type VerifyingKey } from '@letterlock/crypto';
+import type { VerifyingKey } from '@letterlock/crypto';
 import { ProblemError, workloadLifetimes, workloadUri, type WorkloadIdentity } from '@letterlock/protocol';
 import type { Authority } from './authority.ts';
 import { leafExtensions, signCertificate, type AlternativeName } from './certificate-profile.ts';
@@ -69,7 +69,6 @@ async function issueLeaf(
   // A leaf that outlived its authority would look valid and be refused.
   const notAfter = Math.min(nowSeconds + Math.min(lifetimeSeconds, workloadLifetimes.leaf), authority.notAfter);
   if (notAfter <= nowSeconds) throw new ProblemError('unavailable', { reason: 'authority_expired' });
-  const issuerKey = publicOf(authority.key);
   const der = await signCertificate({
     subject: '',
     // As @peculiar/x509 writes it; it has no characters that need escaping.
@@ -78,7 +77,7 @@ async function issueLeaf(
     signingKey: authority.key,
     notBefore: nowSeconds - workloadLifetimes.backdated,
     notAfter,
-    extensions: await leafExtensions({ names, isForClients, issuerKey }),
+    extensions: await leafExtensions({ names, isForClients, issuerKey: authority.key }),
   });
   return { der, notAfter };
 }

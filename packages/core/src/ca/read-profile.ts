@@ -88,5 +88,6 @@ function extensionOf<T extends Extension>(
   kind: new (raw: NodeJS.BufferSource) => T,
 ): T | undefined {
   const found = certificate.extensions.find(({ type }) => type === id);
-  return found === undefined ? undefined : new kind(found.rawData);
+  // The library has parsed those that it knows.
+  return found === undefined || found instanceof kind ? found : new kind(found.rawData);
 }
