@@ -18,16 +18,16 @@ export const plantedBugs: ReadonlyMap<string, Patch> = new Map([
     'a wrap is created without a guard',
     {
       file: transaction,
-      search: `[{ key, field: 'mod', is: '=', revision: seen.revision }, `,
-      replace: `[...(seen.revision === 0 ? [] : [{ key, field: 'mod', is: '=', revision: seen.revision } as const]), `,
+      search: `= [{ key, field: 'mod', is: '=', revision: seen.revision }]`,
+      replace: `= seen.revision === 0 ? [] : [{ key, field: 'mod', is: '=', revision: seen.revision }]`,
     },
   ],
   [
     'an opened wrap is deleted and leaves no tombstone',
     {
       file: transaction,
-      search: `change.next === undefined ? {`,
-      replace: `change.next === undefined || change.envelope === 'delete' ? {`,
+      search: `next === undefined ? {`,
+      replace: `next === undefined || change.envelope === 'delete' ? {`,
     },
   ],
   [

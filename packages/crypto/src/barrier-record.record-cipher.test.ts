@@ -46,6 +46,7 @@ describe('a record cipher', () => {
   test.each([
     { name: 'another path', change: (record: Uint8Array) => record, at: 'wrap/other' },
     { name: 'a changed byte', change: (record: Uint8Array) => record.with(40, record[40]! ^ 1), at: path },
+    { name: 'a changed salt', change: (record: Uint8Array) => record.with(5, record[5]! ^ 1), at: path },
     { name: 'an unknown term', change: (record: Uint8Array) => record.with(4, 9), at: path },
     { name: 'a short record', change: (record: Uint8Array) => record.subarray(0, 20), at: path },
   ])('refuses $name', async ({ change, at }) => {
@@ -55,6 +56,7 @@ describe('a record cipher', () => {
   });
 
   test('fills its keys with zeros when it is disposed of', () => {
+    const other = sealRecord({ term: 1, termKey: termKeyOf(1)!, path, plaintext });
     const derived: SecretBytes[] = [];
     const original = SecretBytes.take;
     SecretBytes.take = (bytes) => {
@@ -65,6 +67,7 @@ describe('a record cipher', () => {
     try {
       const cipher = new RecordCipher(termKeyOf);
       cipher.open(path, cipher.seal(1, path, plaintext));
+      cipher.open(path, other);
       const live = derived.map((key) => key.expose());
       expect(live).toHaveLength(2);
       cipher[Symbol.dispose]();

@@ -6,7 +6,6 @@
 import { constants, sign, verify, type KeyObject, type SignKeyObjectInput } from 'node:crypto';
 import {
   canonicalize,
-  encodeBase64url,
   parseJws,
   ProblemError,
   readClaims,
@@ -66,9 +65,9 @@ export function signJws(options: {
 }): string {
   const { typ, key, claims } = options;
   const payload = typeof claims === 'string' ? claims : canonicalize(claims);
-  const head = JSON.stringify({ alg: key.algorithm, typ, kid: key.thumbprint });
+  const head = `{"alg":"${key.algorithm}","typ":"${typ}","kid":"${key.thumbprint}"}`;
   const signingInput = `${Buffer.from(head).toString('base64url')}.${Buffer.from(payload).toString('base64url')}`;
-  return `${signingInput}.${encodeBase64url(signBytes(Buffer.from(signingInput, 'latin1'), key))}`;
+  return `${signingInput}.${signBytes(Buffer.from(signingInput, 'latin1'), key).toString('base64url')}`;
 }
 
 /** Whether a JWS of right form is by this key: `kid` and `alg` are compared with the key, then the signature is verified. */

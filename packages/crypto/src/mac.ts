@@ -38,8 +38,10 @@ export class MacKey implements Disposable {
     const inner = this.#inner.expose();
     inner.set(data, blockBytes);
     const outer = this.#outer.expose();
-    outer.set(digest(inner.subarray(0, end)), blockBytes);
-    return digest(outer);
+    // Text comes from the library in a third of the time of a buffer.
+    const innerHash = hash('sha256', inner.subarray(0, end), 'binary');
+    for (let at = 0; at < hashBytes; at += 1) outer[blockBytes + at] = innerHash.charCodeAt(at);
+    return Buffer.from(hash('sha256', outer, 'binary'), 'binary');
   }
 
   [Symbol.dispose](): void {
@@ -64,11 +66,6 @@ export function configurationMac(kek: SecretBytes, canonical: string): string {
 /** Whether `mac` is that of the canonical text. */
 export function isConfigurationMac(kek: SecretBytes, canonical: string, mac: string): boolean {
   return equalConstantTime(decodeBase64url(configurationMac(kek, canonical)), decodeBase64url(mac));
-}
-
-/** Text comes from the library in a third of the time of a buffer. */
-function digest(data: Uint8Array): Buffer {
-  return Buffer.from(hash('sha256', data, 'binary'), 'binary');
 }
 
 function padded(key: Uint8Array, padding: number, roomBytes: number): SecretBytes {

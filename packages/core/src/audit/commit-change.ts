@@ -63,13 +63,14 @@ export function* committing(
 ): StoreCalls<ChangeOutcome> {
   const look: readonly Operation[] = key === undefined ? [] : [{ do: 'get', key }];
   const records = facts.map((each) => trail.prepare(each));
-  const reply = yield {
-    transact: {
-      compare: [...compare, ...records.map((record) => record.compare)],
-      then: [...then, ...records.flatMap(({ put, news }) => [put, ...news])],
-      otherwise: [...records.map(({ get }) => get), ...look],
-    },
-  };
+  const transact = { compare: [...compare], then: [...then], otherwise: [] as Operation[] };
+  for (const record of records) {
+    transact.compare.push(record.compare);
+    transact.then.push(record.put, ...record.news);
+    transact.otherwise.push(record.get);
+  }
+  transact.otherwise.push(...look);
+  const reply = yield { transact };
   if (reply.isAnswered && reply.succeeded) {
     for (const record of records) trail.settle(record, 'applied');
     const { entries, revision } = reply;

@@ -4,6 +4,7 @@ import {
   typ,
   type EnvelopeHeader,
   type JcsObject,
+  type JcsValue,
   type OnceHeader,
   type PublicJwk,
 } from '@letterlock/protocol';
@@ -72,14 +73,17 @@ export const storedNames = {
 /** Writes and reads members by other names. They are written in the order of these, so that JSON.stringify writes what JCS asks for. */
 export function shortNames<T extends object>(names: Readonly<Record<string, string & keyof T>>) {
   const pairs = Object.entries(names).toSorted(([one], [other]) => (one < other ? -1 : 1));
+  // An object that gets so many members one by one becomes a dictionary, which is slower to fill, to copy and to write.
+  const noShort = Object.fromEntries(pairs.map(([as]) => [as, undefined]));
+  const noMembers = Object.fromEntries(pairs.map(([, name]) => [name, undefined]));
   return {
-    shorten: (members: T): JcsObject => {
-      const short: Record<string, unknown> = {};
+    shorten: (members: T): Record<string, JcsValue | undefined> => {
+      const short: Record<string, unknown> = { ...noShort };
       for (const [as, name] of pairs) short[as] = members[name];
       return short as JcsObject;
     },
     expand: (short: JcsObject): T => {
-      const members: Record<string, unknown> = {};
+      const members: Record<string, unknown> = { ...noMembers };
       for (const [as, name] of pairs) members[name] = short[as];
       return members as T;
     },

@@ -4,30 +4,27 @@
  * @module
  */
 import { isLive } from './reduce-wrap.ts';
-import { readRecord, writeRecord, type SeenWrap, type WrapRecord } from './wrap-record.ts';
+import type { SeenWrap, WrapRecord } from './wrap-record.ts';
 
 /** A reader comes within seconds or when it comes; of a thousand and more wraps between, a read more does not matter. About 1.5 KiB each. */
 const rememberedWraps = 2048;
 
 /** One for the time between an unseal and the next seal. */
 export class RecentWraps {
-  /** Records as text: what was parsed from a request may keep the whole request in memory. */
-  readonly #known = new Map<string, { readonly text: string; readonly revision: number }>();
+  readonly #known = new Map<string, SeenWrap>();
 
   /** @returns undefined when it is not known. It is forgotten with this, so that whoever fails on it looks the next time. */
   take(id: string): SeenWrap | undefined {
     const known = this.#known.get(id);
-    if (known === undefined) return undefined;
     this.#known.delete(id);
-    return { record: readRecord(known.text), revision: known.revision };
+    return known;
   }
 
   /** Wraps that have ended are not kept: nothing changes them any more. */
   remember(record: WrapRecord, revision: number): void {
     this.#known.delete(record.id);
     if (!isLive(record.state)) return;
-    this.#known.set(record.id, { text: writeRecord(record), revision });
-    const [oldest] = this.#known.keys();
-    if (this.#known.size > rememberedWraps && oldest !== undefined) this.#known.delete(oldest);
+    this.#known.set(record.id, { record, revision });
+    if (this.#known.size > rememberedWraps) this.#known.delete(this.#known.keys().next().value!);
   }
 }

@@ -19,36 +19,25 @@ export interface Transition {
 /** With `fetch` the envelope's entry comes with the outcome. */
 export function transitionOf(barrier: Barrier, transition: Transition): Change {
   const { id, seen, change } = transition;
+  const { next } = change;
   const key = stateKey(barrier, id);
-  return {
-    compare: [{ key, field: 'mod', is: '=', revision: seen.revision }, ...envelopeCompare(barrier, transition)],
-    then: [
-      change.next === undefined ? { do: 'delete', key } : putState(barrier, change.next),
-      ...envelopeOperations(barrier, transition),
-      ...placeOperations(barrier, transition),
-      ...transition.alongside,
-    ],
-    readOtherwise: key,
-  };
+  const compare: Compare[] = [{ key, field: 'mod', is: '=', revision: seen.revision }];
+  const then: Operation[] = [next === undefined ? { do: 'delete', key } : putState(barrier, next, key)];
+  const envelope = envelopeOperation(barrier, transition);
+  if (envelope !== undefined) then.push(envelope);
+  if (envelope?.do === 'get') compare.push({ key: envelope.key, field: 'create', is: '>', revision: 0 });
+  // What is stored for a binding is found by its path; every other wrap by its id alone.
+  if (envelope?.do === 'put' && next !== undefined && isReservedPath(next.path)) then.push(putPlace(barrier, next));
+  then.push(...transition.alongside);
+  return { compare, then, readOtherwise: key };
 }
 
-/** What is stored for a binding is found by its path; every other wrap by its id alone. */
-function placeOperations(barrier: Barrier, { change: { envelope, next } }: Transition): Operation[] {
-  if (envelope !== 'create' || next === undefined || !isReservedPath(next.path)) return [];
-  return [putPlace(barrier, next)];
-}
-
-function envelopeCompare(barrier: Barrier, { id, change }: Transition): Compare[] {
-  if (change.envelope !== 'fetch') return [];
-  return [{ key: barrier.keyOf(envelopePath(id)), field: 'create', is: '>', revision: 0 }];
-}
-
-function envelopeOperations(barrier: Barrier, { id, change, envelope }: Transition): Operation[] {
-  if (change.envelope === 'leave') return [];
+function envelopeOperation(barrier: Barrier, { id, change, envelope }: Transition): Operation | undefined {
+  if (change.envelope === 'leave') return undefined;
   const path = envelopePath(id);
   const key = barrier.keyOf(path);
-  if (change.envelope === 'fetch') return [{ do: 'get', key }];
-  if (change.envelope === 'delete') return [{ do: 'delete', key }];
+  if (change.envelope === 'fetch') return { do: 'get', key };
+  if (change.envelope === 'delete') return { do: 'delete', key };
   if (envelope === undefined) throw new TypeError('Cannot create a wrap without its envelope');
-  return [{ do: 'put', key, value: barrier.seal(path, envelope) }];
+  return { do: 'put', key, value: barrier.seal(path, envelope) };
 }
