@@ -59,6 +59,8 @@ const channelOptions = {
   'grpc.keepalive_timeout_ms': 3000,
   'grpc.keepalive_permit_without_calls': 0,
   'grpc.enable_retries': 0,
+  // Statistics of each call, which nobody reads.
+  'grpc.enable_channelz': 0,
   'grpc.initial_reconnect_backoff_ms': 100,
   'grpc.max_reconnect_backoff_ms': 2000,
   'grpc.max_receive_message_length': answerLimitBytes,
