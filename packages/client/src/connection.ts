@@ -53,6 +53,8 @@ export async function connect(replica: Replica, options: ConnectOptions): Promis
     minVersion: 'TLSv1.3',
     ALPNProtocols: ['http/1.1'],
     rejectUnauthorized: false,
+    // No authority is asked here; without a list Node reads all that it knows.
+    ca: [],
   });
   await new Promise<void>((resolve, reject) => {
     const fail = (cause: unknown): void => {

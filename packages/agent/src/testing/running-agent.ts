@@ -13,6 +13,7 @@ const imageFlags = [
   '--disable-proto=delete',
   '--disable-sigusr1',
   '--tls-min-v1.3',
+  '--use-openssl-ca',
 ];
 const root = join(import.meta.dirname, '../../../..');
 
