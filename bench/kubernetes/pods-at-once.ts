@@ -1,7 +1,9 @@
 /**
- * Many pods at once, as after a drain or an upgrade, without and with the agent in turn: when they are Ready, and how much processor time each agent took.
+ * Many pods at once, as after a drain or an upgrade, in turn without the agent, with a sidecar that does nothing, and with the agent: when they are Ready,
+ * and the processor time that they took.
  * @module
  */
+import { cpus } from 'node:os';
 import { setTimeout as pause } from 'node:timers/promises';
 import { createApiClientOf } from '@letterlock/server/testing';
 import { podSpec } from '../../e2e/run/workloads.ts';
@@ -34,7 +36,11 @@ interface Summary {
 
 const pods = `/api/v1/namespaces/${shop}/pods`;
 const label = 'measured';
-const kinds = ['without', 'with'] as const;
+const kinds = [
+  { kind: 'without', words: 'without the agent', annotations: {} },
+  { kind: 'empty', words: 'with an empty sidecar', annotations: {}, hasEmptySidecar: true },
+  { kind: 'with', words: 'with the agent', annotations: { 'letterlock.dev/inject': 'true' } },
+] as const;
 /** Of the smaller row: many pods are enough at once, and each round of a hundred takes minutes. */
 const fewRounds = 2;
 const limitSeconds = 600;
@@ -48,10 +54,25 @@ export interface PodsToStart {
   readonly kind: string;
   readonly annotations: Readonly<Record<string, string>>;
   readonly image: string;
+  /** What Kubernetes itself takes for any sidecar that the application waits for. */
+  readonly hasEmptySidecar?: boolean;
+}
+
+function specOf({ image, hasEmptySidecar = false }: PodsToStart): object {
+  const spec = podSpec(image, 'orders') as { readonly containers: readonly object[] };
+  const startupProbe = { exec: { command: ['true'] }, periodSeconds: 1, timeoutSeconds: 60 };
+  const sidecar = { ...spec.containers[0], name: 'empty', restartPolicy: 'Always', startupProbe };
+  return hasEmptySidecar ? { ...spec, initContainers: [sidecar] } : spec;
+}
+
+/** Of all processors of this machine, which runs the whole cluster. */
+function busyMilliseconds(): number {
+  return cpus().reduce((sum, { times: { user, nice, sys, irq } }) => sum + user + nice + sys + irq, 0);
 }
 
 /** Milliseconds from the first request until each is Ready. */
-export async function startAll(api: Api, { count, kind, annotations, image }: PodsToStart): Promise<number[]> {
+export async function startAll(api: Api, wanted: PodsToStart): Promise<number[]> {
+  const { count, kind, annotations } = wanted;
   const { metadata } = (await api.ask({ method: 'GET', path: pods, query: { limit: '1' } })) as {
     readonly metadata: { readonly resourceVersion: string };
   };
@@ -59,7 +80,7 @@ export async function startAll(api: Api, { count, kind, annotations, image }: Po
   const making = Promise.all(
     Array.from({ length: count }, (_, index) => {
       const named = { name: `at-once-${index}`, labels: { [label]: kind }, annotations };
-      const body = { apiVersion: 'v1', kind: 'Pod', metadata: named, spec: podSpec(image, 'orders') };
+      const body = { apiVersion: 'v1', kind: 'Pod', metadata: named, spec: specOf(wanted) };
       return api.ask({ method: 'POST', path: pods, body, timeoutSeconds: 60 });
     }),
   );
@@ -77,7 +98,7 @@ export async function startAll(api: Api, { count, kind, annotations, image }: Po
       }
       if (ready.size === count) return;
     }
-    throw new Error(`Only ${ready.size} of ${count} pods (${kind}) were Ready after ${limitSeconds} s`);
+    throw new Error(`Only ${ready.size} of ${count} pods (${kind}) were Ready when the API server ended the watch`);
   };
   await Promise.all([making, follow()]);
   return [...ready.values()];
@@ -108,14 +129,16 @@ async function run({ cluster, print, pods: few, manyPods }: PartOptions): Promis
     [few, fewRounds],
     [manyPods, 1],
   ] as const) {
-    const ready = { without: [] as number[], with: [] as number[] };
+    const ready = { without: [] as number[], empty: [] as number[], with: [] as number[] };
+    const busy = { without: 0, empty: 0, with: 0 };
     const agents: number[] = [];
     for (let round = 0; round < rounds; round += 1) {
-      for (const kind of kinds) {
-        const annotations = kind === 'with' ? { 'letterlock.dev/inject': 'true' } : {};
-        const times = await startAll(api, { count, kind, annotations, image: appImage });
+      for (const { kind, words, ...pod } of kinds) {
+        const busyBefore = busyMilliseconds();
+        const times = await startAll(api, { ...pod, count, kind, image: appImage });
+        busy[kind] += busyMilliseconds() - busyBefore;
         ready[kind].push(...times);
-        print(`${count} ${kind} the agent: all were Ready after ${(Math.max(...times) / 1000).toFixed(1)} s`);
+        print(`${count} ${words}: all were Ready after ${(Math.max(...times) / 1000).toFixed(1)} s`);
         if (kind === 'with') {
           await pause(kubeletMilliseconds);
           agents.push(...agentTimes(world));
@@ -123,13 +146,13 @@ async function run({ cluster, print, pods: few, manyPods }: PartOptions): Promis
         deleteAll(world, kind);
       }
     }
-    for (const kind of kinds) {
+    for (const { kind, words } of kinds) {
       const seconds = [50, 95, 100].map((percent) => (percentile(ready[kind], percent) / 1000).toFixed(1));
       const time = kind === 'with' && agents.length > 0 ? percentile(agents, 50).toFixed(0) : '';
-      rows.push([`${count} ${kind} the agent`, seconds.join(' / '), time]);
+      rows.push([`${count} ${words}`, seconds.join(' / '), (busy[kind] / count / rounds).toFixed(0), time]);
     }
   }
-  const heading = ['pods at once', 'Ready, s p50 / p95 / last', 'processor time of an agent, ms'];
+  const heading = ['pods at once', 'Ready, s p50 / p95 / last', 'CPU of the cluster a pod, ms', 'of an agent, ms'];
   for (const line of tableLines(heading, rows)) print(line);
 }
 
