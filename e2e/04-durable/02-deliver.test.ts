@@ -1,5 +1,7 @@
 /** A writer writes with two factors, and pods receive, as on a transient installation. @module */
+import { networkPolicyStep } from '../run/own-cluster-step.ts';
 import type { Step } from '../run/story.ts';
+import { serviceNamespace, members, servers } from './installation.ts';
 import { freshOwnPodReads, startKept } from './kept.ts';
 import { ci, everyReaderHas, objects, shop, writePassword } from './workloads.ts';
 
@@ -21,6 +23,22 @@ export const steps: readonly Step[] = [
       await everyReaderHas(world, 'first');
     },
   },
+  networkPolicyStep({
+    title: 'the chart’s NetworkPolicies let a pod reach the servers and all metrics, and not the store',
+    run(world) {
+      const ports = [
+        { pod: servers[0], open: [8443, 9443, 9090], closed: [] },
+        { pod: members[0], open: [2381], closed: [2379, 2380] },
+      ];
+      for (const { pod, open, closed } of ports) {
+        const address = world.kubectl(`-n ${serviceNamespace} get pod ${pod} -o jsonpath={.status.podIP}`);
+        const reached = [...open, ...closed].filter(
+          (port) => world.tryKubectl(`-n ${ci} exec writer -c app -- nc -w 2 ${address} ${port} -e true`).status === 0,
+        );
+        if (reached.join() !== open.join()) throw new Error(`Of ${pod} a pod reaches the ports ${reached.join(', ')}`);
+      }
+    },
+  }),
   {
     title: 'a keeper passes on the key of what the service cannot read',
     seconds: 240,

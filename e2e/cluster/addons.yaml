@@ -1,4 +1,4 @@
-# Rights of the two programs of the cluster for which Kubernetes brings no binding.
+# Rights of the programs of the cluster for which Kubernetes brings no binding.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRoleBinding
 metadata:
@@ -36,3 +36,28 @@ subjects:
   - apiGroup: rbac.authorization.k8s.io
     kind: User
     name: system:coredns
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: system:network-policies
+rules:
+  - apiGroups: ['']
+    resources: [pods, namespaces]
+    verbs: [list, watch]
+  - apiGroups: [networking.k8s.io]
+    resources: [networkpolicies]
+    verbs: [list, watch]
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRoleBinding
+metadata:
+  name: system:network-policies
+roleRef:
+  apiGroup: rbac.authorization.k8s.io
+  kind: ClusterRole
+  name: system:network-policies
+subjects:
+  - apiGroup: rbac.authorization.k8s.io
+    kind: User
+    name: system:network-policies

@@ -56,6 +56,7 @@ const clients = [
   { name: 'kube-controller-manager', subject: '/CN=system:kube-controller-manager' },
   { name: 'kube-scheduler', subject: '/CN=system:kube-scheduler' },
   { name: 'kube-proxy', subject: '/CN=system:kube-proxy' },
+  { name: 'network-policies', subject: '/CN=system:network-policies' },
   { name: 'coredns', subject: '/CN=system:coredns' },
 ] as const;
 

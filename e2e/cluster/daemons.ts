@@ -11,17 +11,22 @@ export type DaemonName =
   | 'containerd'
   | 'kubelet'
   | 'kube-proxy'
+  | 'network-policies'
   | 'coredns'
   | 'registry';
 
+/** Those of every node that ask the API server. */
+export const nodeAgentNames = ['kubelet', 'kube-proxy', 'network-policies'] as const satisfies readonly DaemonName[];
 /** Those that every node has; the others are the control plane. */
-export const nodeDaemonNames = ['containerd', 'kubelet', 'kube-proxy'] as const satisfies readonly DaemonName[];
+export const nodeDaemonNames = ['containerd', ...nodeAgentNames] as const;
 
 const etcdAddress = 'http://127.0.0.1:2379';
 const issuer = 'https://kubernetes.default.svc.cluster.local';
 /** Where containerd listens, inside. */
 export const containerdSocket = '/run/containerd/containerd.sock';
 export const registryPort = 5000;
+/** Of the kernel, in which the first packets of connections wait to be judged by NetworkPolicies. */
+export const policyQueue = 100;
 
 /** Daemon → its program and words, in the order in which they start. */
 export const daemons: Readonly<Record<DaemonName, (cluster: Cluster, node: ClusterNode) => readonly string[]>> = {
@@ -118,6 +123,11 @@ export const daemons: Readonly<Record<DaemonName, (cluster: Cluster, node: Clust
     `--cluster-cidr=${network.podSubnet}`,
     // The table of connections belongs to the machine, not to the namespaces.
     '--conntrack-max-per-core=0',
+  ],
+  'network-policies': ({ programs, folder }) => [
+    join(programs.folder, 'network-policies'),
+    join(folder, 'network-policies.kubeconfig'),
+    `${policyQueue}`,
   ],
   coredns: ({ programs, folder }) => [join(programs.folder, 'coredns'), '-conf', join(folder, 'Corefile')],
   registry: ({ programs }) => [

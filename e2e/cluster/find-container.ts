@@ -1,5 +1,5 @@
 /** Finds the node that runs a container, past the API server, which may be stopped. @module */
-import { existsSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import type { Cluster } from './cluster.ts';
 import type { Keeper } from './namespaces.ts';
 import { keeperOf, nodesOf } from './nodes.ts';
@@ -11,6 +11,11 @@ export function keeperOfContainer(cluster: Cluster, id: string): Keeper {
     .find((keeper) => keeper !== undefined && existsSync(taskFolderOf(keeper, id)));
   if (found === undefined) throw new Error(`Cannot find the container ${id}: it runs on no living node`);
   return found;
+}
+
+/** Of its first process, as its node sees it. */
+export function pidOfContainer(keeper: Keeper, id: string): string {
+  return readFileSync(`${taskFolderOf(keeper, id)}/init.pid`, 'utf8').trim();
 }
 
 /** @source containerd 2, core/runtime/v2: folders of tasks by namespace and id, gone when the task is deleted */

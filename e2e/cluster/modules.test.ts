@@ -28,7 +28,7 @@ describe('the modules', () => {
 
   test.each(
     goModules
-      .filter(({ programs }) => programs['coredns'] === undefined)
+      .filter(({ programs }) => !Object.values(programs).includes('.'))
       .map((module) => ({ name: module.folder, module })),
   )('$name: go.mod names each program as a tool', ({ module }) => {
     const text = readFileSync(join(modulesFolder, module.folder, 'go.mod'), 'utf8');

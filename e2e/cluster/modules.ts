@@ -69,6 +69,11 @@ export const goModules: readonly GoModule[] = [
     programs: { coredns: '.' },
   },
   {
+    folder: 'network-policies',
+    path: 'sigs.k8s.io/kube-network-policies',
+    programs: { 'network-policies': '.' },
+  },
+  {
     folder: 'helm',
     path: 'helm.sh/helm/v4',
     programs: { helm: 'helm.sh/helm/v4/cmd/helm' },

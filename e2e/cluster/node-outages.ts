@@ -3,6 +3,7 @@ import { readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { removeCgroup } from './cgroups.ts';
 import type { Cluster } from './cluster.ts';
+import { nodeAgentNames } from './daemons.ts';
 import { forgetChangedImages } from './import-image.ts';
 import { closeNamespaces } from './namespaces.ts';
 import { switchLink, unlinkNode } from './network.ts';
@@ -48,7 +49,7 @@ export async function restoreNode(
   await openNode(cluster, node);
   await startContainerd(cluster, node);
   forgetChangedImages(cluster, node);
-  for (const daemon of ['kubelet', 'kube-proxy'] as const) startDaemon(cluster, daemon, node);
+  for (const daemon of nodeAgentNames) startDaemon(cluster, daemon, node);
 }
 
 function demandExpendable({ name, isFirst }: ClusterNode): void {

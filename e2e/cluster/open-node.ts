@@ -3,9 +3,18 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { makeCgroup } from './cgroups.ts';
 import type { Cluster } from './cluster.ts';
-import { openNamespaces, runInside, type Keeper } from './namespaces.ts';
+import { policyQueue } from './daemons.ts';
+import { openNamespaces, runInside, succeedsInside, type Keeper } from './namespaces.ts';
 import { linkNode } from './network.ts';
 import { keeperFileOf, nodesOf, type ClusterNode } from './nodes.ts';
+
+/** A kernel without queues refuses it. While nobody listens there, as when a node starts, everything passes. */
+const policyRule = `FORWARD --table mangle --match conntrack --ctstate NEW --jump NFQUEUE --queue-num ${policyQueue} --queue-bypass`;
+
+/** Whether this kernel lets NetworkPolicies be enforced. */
+export function enforcesPolicies({ keeper }: Cluster): boolean {
+  return succeedsInside(keeper, ['iptables', '--check', ...policyRule.split(' ')]);
+}
 
 /** Makes it. The namespaces of the first node are there: they are the cluster's. */
 export async function openNode(cluster: Cluster, node: ClusterNode): Promise<void> {
@@ -34,5 +43,6 @@ function preparation(folder: string): string {
     for module in overlay br_netfilter; do modprobe -q $module 2>/dev/null || true; done
     echo 1 > /proc/sys/net/ipv4/ip_forward
     if [ -e /proc/sys/net/bridge ]; then echo 1 > /proc/sys/net/bridge/bridge-nf-call-iptables; fi
+    iptables --append ${policyRule} || true
   `;
 }

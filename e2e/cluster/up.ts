@@ -6,7 +6,7 @@ import { writeCertificates } from './certificates.ts';
 import { makeCgroup } from './cgroups.ts';
 import { folderOf, readCluster, writeCluster, type Cluster } from './cluster.ts';
 import { pauseImage, writeConfiguration } from './configuration.ts';
-import { placesOf } from './daemons.ts';
+import { nodeAgentNames, placesOf } from './daemons.ts';
 import { endCluster } from './down.ts';
 import { importImage } from './import-image.ts';
 import { areNodesReady, isApiReady, kubectl, waitUntil } from './kubernetes.ts';
@@ -99,7 +99,7 @@ async function boot(cluster: Cluster): Promise<void> {
   await waitUntil(() => isApiReady(cluster), { what: 'the API server was not ready', seconds: 180 });
   for (const daemon of ['kube-controller-manager', 'kube-scheduler', 'coredns'] as const) startDaemon(cluster, daemon);
   for (const node of nodes) {
-    for (const daemon of ['kubelet', 'kube-proxy'] as const) startDaemon(cluster, daemon, node);
+    for (const daemon of nodeAgentNames) startDaemon(cluster, daemon, node);
   }
   kubectl(cluster, ['apply', '-f', '-'], readFileSync(join(import.meta.dirname, 'addons.yaml'), 'utf8'));
   prepareVolumes(cluster);

@@ -1,8 +1,11 @@
 /** The nodes of the cluster, for steps that break them and bring them back. @module */
 import type { Cluster } from '../cluster/cluster.ts';
+import { keeperOfContainer, pidOfContainer } from '../cluster/find-container.ts';
 import { kubectl, waitUntil } from '../cluster/kubernetes.ts';
+import { runInside } from '../cluster/namespaces.ts';
 import { cutNode, killNode, restoreNode, type RestoreOptions } from '../cluster/node-outages.ts';
 import { nodeNamed, nodesOf } from '../cluster/nodes.ts';
+import { enforcesPolicies } from '../cluster/open-node.ts';
 
 export class Nodes {
   readonly #cluster: Cluster;
@@ -18,6 +21,17 @@ export class Nodes {
   /** Those that can be broken: all without the control plane. */
   get expendable(): readonly string[] {
     return this.names.slice(1);
+  }
+
+  get enforcePolicies(): boolean {
+    return enforcesPolicies(this.#cluster);
+  }
+
+  /** Runs a program of the node in the network of a pod, as a network plugin does. Shape of container: as in a pod's status. */
+  runInNetworkOf(container: string, words: readonly string[]): string {
+    const id = container.replace('containerd://', '');
+    const keeper = keeperOfContainer(this.#cluster, id);
+    return runInside(keeper, ['nsenter', '--target', pidOfContainer(keeper, id), '--net', '--', ...words]);
   }
 
   /** Ends a node at once with all its programs and pods, as a power failure does. */

@@ -14,3 +14,12 @@ export function nodeOutageStep(step: Step): Step {
   };
   return { ...step, skipReason };
 }
+
+/** The step, skipped where NetworkPolicies may have no effect. */
+export function networkPolicyStep(step: Step): Step {
+  const skipReason: Step['skipReason'] = (world) => {
+    if (!world.isOwnCluster) return 'the cluster is not ours';
+    return world.nodes.enforcePolicies ? undefined : 'the kernel lacks the target NFQUEUE of iptables';
+  };
+  return { ...step, skipReason };
+}
