@@ -16,7 +16,7 @@ import {
   readers,
   writerPod,
 } from '../run/workloads.ts';
-import { ci, configurations, platform, service, shop, startNeighbours } from './neighbours.ts';
+import { ci, configurations, demandExplained, platform, service, shop, startNeighbours } from './neighbours.ts';
 
 const password = 'beside-neighbours';
 
@@ -29,17 +29,6 @@ async function instrumented(world: World, name: string, by: string, annotations:
     annotations: { 'letterlock.dev/inject': 'true', ...annotations },
   };
   world.apply([{ apiVersion: 'v1', kind: 'Pod', metadata, spec: podSpec(await world.image('app'), 'orders') }]);
-}
-
-/** Waits for the event, which `explain pod` repeats. */
-async function demandExplained(world: World, pod: string, ...said: readonly string[]): Promise<void> {
-  const words = ['-n', shop, 'get', 'events', '--field-selector', `involvedObject.name=${pod},reason=Refused`];
-  const isSaid = (text: string): boolean => said.every((each) => text.includes(each));
-  await world.eventually(`no event said ${said.join(', ')}`, () =>
-    isSaid(world.kubectl([...words, '-o', 'jsonpath={.items[*].message}'])),
-  );
-  const explained = world.letterlock(`kubernetes explain pod ${pod} -n ${shop}`);
-  if (!isSaid(explained.replaceAll(/\s+/g, ' '))) throw new Error(explained);
 }
 
 export const steps: readonly Step[] = [
@@ -81,7 +70,11 @@ export const steps: readonly Step[] = [
     async run(world) {
       await instrumented(world, 'instrumented', 'opentelemetry');
       const annotation = 'instrumentation.opentelemetry.io/container-names';
-      await demandExplained(world, 'instrumented', 'variable NODE_OPTIONS', 'the OpenTelemetry operator', annotation);
+      await demandExplained(world, 'instrumented', 'Refused', [
+        'variable NODE_OPTIONS',
+        'the OpenTelemetry operator',
+        annotation,
+      ]);
       await instrumented(world, 'instrumented-by-name', 'opentelemetry', { [annotation]: 'app' });
       await world.eventually(
         'the annotation did not help',
@@ -97,7 +90,7 @@ export const steps: readonly Step[] = [
       const lines = new NewLines(world, service);
       await instrumented(world, 'preloaded', 'dynatrace');
       await lines.demandRefusal('agent_container');
-      await demandExplained(world, 'preloaded', 'variable LD_PRELOAD', 'the Dynatrace operator');
+      await demandExplained(world, 'preloaded', 'Refused', ['variable LD_PRELOAD', 'the Dynatrace operator']);
     },
   },
   {

@@ -20,6 +20,8 @@ export const configurations = [
   { name: 'pod-identity-webhook', does: 'eksRole', pods: {} },
   { name: 'zz-instrumentation', does: 'openTelemetryNode', pods: { instrumented: 'opentelemetry' } },
   { name: 'zz-one-agent', does: 'dynatraceOneAgent', pods: { instrumented: 'dynatrace' } },
+  { name: 'zz-mesh-with-init', does: 'istioSidecar', pods: { mesh: 'init' } },
+  { name: 'zz-mesh-with-plugin', does: 'istioSidecar', pods: { mesh: 'plugin' } },
 ] as const;
 
 /** Starts the server of all of them, then has the API server ask it. */
@@ -44,6 +46,7 @@ export async function startNeighbours(world: World): Promise<void> {
     'tls.crt': read(certificate),
     'tls.key': read(key),
     'neighbours.ts': read(imitations),
+    'mesh-injector.ts': read(join(import.meta.dirname, 'mesh-injector.ts')),
     'server.mjs': read(server),
   };
   const spec = podSpec(await world.image('app'), 'default', ['/nodejs/bin/node', '/neighbour/server.mjs']) as {
@@ -64,6 +67,24 @@ export async function startNeighbours(world: World): Promise<void> {
   ]);
   world.kubectl(`-n ${platform} wait --for=condition=Ready pod/${name} --timeout=60s`, { seconds: 70 });
   world.apply(configurations.map((each) => webhookOf(each, Buffer.from(data['tls.crt']).toString('base64'))));
+}
+
+/** Waits for the event, which `explain pod` repeats. */
+export async function demandExplained(
+  world: World,
+  pod: string,
+  reason: string,
+  said: readonly string[],
+): Promise<void> {
+  const words = ['-n', shop, 'get', 'events', '--field-selector', `involvedObject.name=${pod},reason=${reason}`];
+  const isSaid = (text: string): boolean => said.every((each) => text.includes(each));
+  await world.eventually(
+    `no event said ${said.join(', ')}`,
+    () => isSaid(world.kubectl([...words, '-o', 'jsonpath={.items[*].message}'])),
+    90,
+  );
+  const explained = world.letterlock(`kubernetes explain pod ${pod} -n ${shop}`);
+  if (!isSaid(explained.replaceAll(/\s+/g, ' '))) throw new Error(explained);
 }
 
 function webhookOf({ name: configuration, does, pods }: (typeof configurations)[number], caBundle: string): object {

@@ -1,8 +1,8 @@
-/** Runs in a pod, beside `neighbours.ts`: answers each admission review with what the neighbour of its path does to the pod. @module */
+/** Runs in a pod, beside `neighbours.ts` and `mesh-injector.ts`: answers each admission review with what the neighbour of its path does to the pod. @module */
 import { readFileSync } from 'node:fs';
 import { createServer } from 'node:https';
 
-const imitations = Object.entries(await import('./neighbours.ts'));
+const imitations = Object.entries({ ...(await import('./neighbours.ts')), ...(await import('./mesh-injector.ts')) });
 // The API server takes no capitals in the path of a webhook.
 const neighbours = new Map(imitations.map(([name, mutate]) => [`/${name.toLowerCase()}`, mutate]));
 const tls = { cert: readFileSync('/neighbour/tls.crt'), key: readFileSync('/neighbour/tls.key') };

@@ -26,6 +26,12 @@ export const agentStartupCommand = ['/nodejs/bin/node', '/app/lib/letterlock-age
 /** Messages of its log that name its key, as `key`. */
 export const agentKeyMessages = { enrolled: 'Enrolled', renewed: 'Renewed the certificate' } as const;
 
+/** Containers through which a mesh leads all traffic of a pod, and the pod's annotation that lets ports pass them by. */
+export const meshProxies: ReadonlyMap<string, string> = new Map([
+  ['istio-proxy', 'traffic.sidecar.istio.io/excludeOutboundPorts'],
+  ['linkerd-proxy', 'config.linkerd.io/skip-outbound-ports'],
+]);
+
 /** Volumes that the injector adds. Every name with the prefix is reserved. */
 export const agentVolumes = {
   prefix: 'letterlock-',

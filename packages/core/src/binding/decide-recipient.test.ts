@@ -305,6 +305,36 @@ describe('decideRecipient()', () => {
     );
   });
 
+  const always = (name: string) => ({ name, restartPolicy: 'Always' });
+  describe.each([
+    { step: 'enrolled', records: { ...enrolled, keyset: undefined } },
+    { step: 'read', records: enrolled },
+  ])('an agent that has not $step', ({ records }) => {
+    test.each([
+      {
+        mesh: 'Istio',
+        spec: { containers: [{ name: 'istio-proxy' }] },
+        advice: 'traffic.sidecar.istio.io/excludeOutboundPorts',
+      },
+      {
+        mesh: 'Linkerd',
+        spec: { containers: [{ name: 'linkerd-proxy' }] },
+        advice: 'config.linkerd.io/skip-outbound-ports',
+      },
+      {
+        mesh: 'a native proxy',
+        spec: { initContainers: [always('istio-proxy'), always('letterlock-agent')] },
+        advice: undefined,
+      },
+      { mesh: 'no mesh', spec: { containers: [{ name: 'app' }] }, advice: undefined },
+    ])('beside $mesh is told of the annotation $advice', ({ spec, advice }) => {
+      const meshed = readObservedPod({ ...object, spec: { ...object.spec, ...spec } })!;
+      const { waiting } = decide({ ...undelivered, records, pod: meshed });
+      expect(waiting?.reason).toBe('ServerUnreachable');
+      expect(/annotation (.*)$/.exec(waiting!.message)?.[1]).toBe(advice);
+    });
+  });
+
   const kept: SelectingBinding = { ...binding, keepers: ['one', 'two'] };
   const asked = { binding: 'db', secret: 'main', ver: 3, kid: 'pod', at: nowSeconds - 10 };
   const asking = (change: object = {}, deliveries: ObservedRecords['deliveries'] = []) => ({

@@ -1,4 +1,5 @@
 /** From a pod with an agent and what was observed to the status of its SecretRecipient, and to why it waits. Pure. @module */
+import { meshProxies } from '@letterlock/protocol';
 import { findAwaitedKeys, findKeeperWait, type AwaitedKey } from './await-keeper.ts';
 import type { ObservedPod, ObservedRecords, SelectingBinding, Waiting } from './observed-binding.ts';
 import { givenOf, isForAnother, statusOf, type RecipientStatus } from './recipient-status.ts';
@@ -100,7 +101,7 @@ function waitingOf(
       return { reason: 'Refused', message: refusalMessage(pod, refusal) };
     }
     if (!isLate) return undefined;
-    const message = `The agent of ${place} has not enrolled: it cannot reach ${service}, or is refused there. See which and why with: ${log}`;
+    const message = `The agent of ${place} has not enrolled: it cannot reach ${service}, or is refused there. See which and why with: ${log}${meshAdvice(pod)}`;
     return { reason: 'ServerUnreachable', message };
   }
   const taken = bindings
@@ -129,7 +130,7 @@ function waitingOf(
   );
   if (isLate && isWrittenLong && given.every((delivery) => delivery === undefined)) {
     if (aheadSeconds === 0) {
-      const message = `The agent of ${place} has enrolled and reads nothing: allow it to reach ${service}, and see why with: ${log}`;
+      const message = `The agent of ${place} has enrolled and reads nothing: allow it to reach ${service}, and see why with: ${log}${meshAdvice(pod)}`;
       return { reason: 'ServerUnreachable', message };
     }
     const difference = `${Math.floor(Math.abs(aheadSeconds) / 60)} minutes ${aheadSeconds > 0 ? 'ahead' : 'behind'}`;
@@ -142,6 +143,11 @@ function waitingOf(
   const older = `. An agent of a release without keepers opens none that they pass on; then have the pod made again: kubectl -n ${pod.namespace} delete pod ${pod.name}`;
   const message = `${place} has every secret, and not every file can be made of them: see which and why with: ${log}${isPassedOn ? older : ''}`;
   return { reason: 'FilesNotMade', message };
+}
+
+function meshAdvice({ lateProxy }: ObservedPod): string {
+  if (lateProxy === undefined) return '';
+  return `. Its mesh may lead its traffic to ${lateProxy}, which starts only after the agent: list both ports in the pod's annotation ${meshProxies.get(lateProxy)}`;
 }
 
 /** How far the node is ahead at least, by its report of when the agent began; 0 for what hurts nobody. */

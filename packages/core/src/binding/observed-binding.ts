@@ -1,6 +1,6 @@
 /** What the controller observes of a binding, and the words of its status. @module */
 import { dateOfSeconds } from '@letterlock/crypto';
-import { agentContainerName, fieldsOf, isRunning, itemsOf, kubernetesGroup } from '@letterlock/protocol';
+import { agentContainerName, fieldsOf, isRunning, itemsOf, kubernetesGroup, meshProxies } from '@letterlock/protocol';
 import type { DeliveryRecord, KeyRequest } from '../envelopes/delivery-record.ts';
 
 /** What a pod was given of one secret; `ver` is absent for what opens once. */
@@ -133,6 +133,8 @@ export interface ObservedPod {
   /** Reason of the kubelet why the agent does not run, such as CrashLoopBackOff. */
   readonly agentFailure: string | undefined;
   readonly agentSinceSeconds: number | undefined;
+  /** The proxy of a mesh that is no native sidecar, and so starts only once the files are there. */
+  readonly lateProxy: string | undefined;
   /** Names of bindings that the pod limits itself to. */
   readonly onlyBindings: readonly string[] | undefined;
 }
@@ -166,6 +168,7 @@ export function readObservedPod(value: unknown): ObservedPod | undefined {
       itemsOf(status['containerStatuses']).some(isRunning),
     agentFailure: typeof waitingReason === 'string' && !passing.has(waitingReason) ? waitingReason : undefined,
     agentSinceSeconds: secondsOf(fieldsOf(state['running'])['startedAt']),
+    lateProxy: [...meshProxies.keys()].find((proxy) => itemsOf(spec['containers']).some(({ name }) => name === proxy)),
     onlyBindings: typeof only === 'string' ? only.split(',').map((name) => name.trim()) : undefined,
   };
 }

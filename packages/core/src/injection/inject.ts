@@ -1,9 +1,9 @@
 /** Pod to pod: adds the agent, its volumes and the mounts of those containers that receive. Injecting twice changes nothing. @module */
-import { agentContainerName, agentVolumes } from '@letterlock/protocol';
+import { agentContainerName, agentVolumes, meshProxies } from '@letterlock/protocol';
 import { agentContainer, agentVolumesOf, applicationMounts, variablesOf, agentResources } from './agent-container.ts';
 import { injectedStatus, mountedForAnnotation, statusAnnotation, type PodRequest } from './annotations.ts';
 import type { InjectionSettings } from './injection-settings.ts';
-import { meshSidecars, type Placement } from './place-files.ts';
+import type { Placement } from './place-files.ts';
 import type { Container, EnvironmentVariable, Json, Pod, PodSpec, Volume, VolumeMount } from './pod.ts';
 import { isAsWritten } from './as-written.ts';
 import { restartRules } from './restart-rules.ts';
@@ -60,7 +60,7 @@ function defaultContainer({ containers }: PodSpec, placement: Placement): Readon
 /** Where the agent stands among the other init containers: behind the native sidecars of meshes. */
 export function agentIndex(others: readonly Container[], order: PodRequest['order']): number {
   if (order === 'last') return others.length;
-  return others.findLastIndex(({ name, restartPolicy }) => restartPolicy === 'Always' && meshSidecars.has(name)) + 1;
+  return others.findLastIndex(({ name, restartPolicy }) => restartPolicy === 'Always' && meshProxies.has(name)) + 1;
 }
 
 function initContainersOf(injection: Injection, settings: InjectionSettings): readonly Container[] {

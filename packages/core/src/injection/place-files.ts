@@ -8,6 +8,7 @@ import {
   agentPaths,
   agentVolumes,
   kubernetesGroup,
+  meshProxies,
   type BindingDelivery,
 } from '@letterlock/protocol';
 import { mountPath as readMountPath } from './annotation-values.ts';
@@ -44,9 +45,6 @@ const mostContainers = 500;
 const containersKey = `${kubernetesGroup}/containers`;
 const bindingKey = `${kubernetesGroup}/binding`;
 const mountPathKey = `${kubernetesGroup}/mount-path`;
-
-/** Proxies through which all traffic of a pod goes. They have no use for what its application reads. */
-export const meshSidecars: ReadonlySet<string> = new Set(['istio-proxy', 'linkerd-proxy']);
 
 /** @param selecting - the bindings that select the pod */
 export function placeFiles(
@@ -109,9 +107,10 @@ function receiversOf(
   }
   const regular = spec.containers.map(({ name }) => name);
   // A gateway has its proxy alone.
-  const applications = regular.every((name) => meshSidecars.has(name))
+  // The proxy of a mesh has no use for what the application reads.
+  const applications = regular.every((name) => meshProxies.has(name))
     ? regular
-    : regular.filter((name) => !meshSidecars.has(name));
+    : regular.filter((name) => !meshProxies.has(name));
   const initial = (spec.initContainers ?? []).map(({ name }) => name).filter((name) => name !== agentContainerName);
   const listedBy = ({ containers }: BindingPlace): readonly string[] =>
     containers.length === 0 ? applications : [...regular, ...initial].filter((name) => containers.includes(name));

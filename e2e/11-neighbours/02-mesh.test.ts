@@ -1,0 +1,67 @@
+/** A mesh leads all traffic of a pod to a proxy that starts after the agent. @module */
+import { ownClusterStep } from '../run/own-cluster-step.ts';
+import type { Step } from '../run/story.ts';
+import { demandWrite, passwordIn, podSpec } from '../run/workloads.ts';
+import type { World } from '../run/world.ts';
+import { proxyUser, redirectedFile, upstreamAnnotation } from './mesh-injector.ts';
+import { ci, demandExplained, service, shop } from './neighbours.ts';
+
+const excludedPorts = 'traffic.sidecar.istio.io/excludeOutboundPorts';
+
+/**
+ * Makes a pod, and redirects its traffic when the mesh's init container runs. What leaves keeps its port, by which the proxy knows where it goes.
+ * @source istio/istio: tools/istio-iptables/pkg/capture/testdata
+ */
+async function startMeshed(world: World, name: string, mesh: 'init' | 'plugin', excluded?: string): Promise<void> {
+  const annotations = {
+    'letterlock.dev/inject': 'true',
+    [upstreamAnnotation]: `letterlock.${service}.svc`,
+    ...(excluded === undefined ? {} : { [excludedPorts]: excluded }),
+  };
+  const metadata = { name, namespace: shop, labels: { mesh }, annotations };
+  world.apply([{ apiVersion: 'v1', kind: 'Pod', metadata, spec: podSpec(await world.image('app'), 'orders') }]);
+  const setUp = mesh === 'init' ? 'istio-init' : 'istio-validation';
+  const path = `{.status.initContainerStatuses[?(@.name=="${setUp}")].containerID}`;
+  const containerOf = (): string => world.kubectl(['-n', shop, 'get', 'pod', name, '-o', `jsonpath=${path}`]);
+  await world.eventually(`${setUp} did not start`, () => containerOf() !== '');
+  const container = containerOf();
+  const rules = [
+    'PREROUTING -p tcp -j REDIRECT --to-ports 15006',
+    ...(excluded?.split(',') ?? []).map((port) => `OUTPUT -p tcp --dport ${port} -j RETURN`),
+    `OUTPUT -m owner --uid-owner ${proxyUser} -j RETURN`,
+    'OUTPUT -p tcp -j REDIRECT',
+  ];
+  for (const rule of rules) world.nodes.runInNetworkOf(container, `iptables -t nat -A ${rule}`.split(' '));
+  // The container ends at once, and may take this command with it.
+  world.tryKubectl(`-n ${shop} exec ${name} -c ${setUp} -- touch ${redirectedFile}`);
+}
+
+async function demandUpdate(world: World, pod: string): Promise<void> {
+  world.kubectl(`-n ${shop} wait --for=condition=Ready pod/${pod} --timeout=50s`);
+  const password = `for-${pod}`;
+  demandWrite(world, { by: { namespace: ci, pod: 'writer' }, to: shop, password });
+  await world.eventually(`${pod} got no update`, () => passwordIn(world, shop, pod) === password, 90);
+}
+
+const rows: readonly Step[] = [
+  {
+    title: 'an agent starts before the traffic of its pod is redirected, and gets updates through the proxy afterwards',
+    async run(world) {
+      await startMeshed(world, 'meshed', 'init');
+      await demandUpdate(world, 'meshed');
+      const log = world.kubectl(`-n ${shop} logs meshed -c istio-proxy`);
+      if (!log.includes('passed 9443')) throw new Error('The agent passed the proxy by: nothing was tried');
+    },
+  },
+  {
+    title: 'where traffic is redirected before the agent starts, an event names the annotation that helps',
+    async run(world) {
+      await startMeshed(world, 'cut-off', 'plugin');
+      await startMeshed(world, 'passing-by', 'plugin', '8443,9443');
+      await demandUpdate(world, 'passing-by');
+      await demandExplained(world, 'cut-off', 'ServerUnreachable', ['istio-proxy', excludedPorts]);
+    },
+  },
+];
+
+export const steps = rows.map((row) => ownClusterStep({ ...row, isRow: true, seconds: 210 }));
