@@ -5,6 +5,10 @@ export interface ImageProgram {
   readonly dockerfile: string;
   /** Name of a bundled file → source. The first one is the program, the others are started by it or by the chart. */
   readonly entries: Readonly<Record<string, string>>;
+  /** As in a package.json. Scripts of CommonJS start sooner: an ES module that imports one of Node's loads all that it has. */
+  readonly type: 'module' | 'commonjs';
+  /** The entry that is compiled beforehand, since every pod waits for it. Default none. */
+  readonly compiled?: string;
   /** Folders of .proto files, which are read from `../proto` beside the bundle. */
   readonly protoFolders: readonly string[];
   /** Package whose dependencies are in the image. */
@@ -22,13 +26,20 @@ export const imagePrograms: Readonly<Record<string, ImageProgram>> = {
       'etcd-certificates': 'packages/server/src/etcd-certificates-main.ts',
       'webhook-ca': 'packages/server/src/webhook-ca-main.ts',
     },
+    type: 'module',
     protoFolders: ['node_modules/etcd3/proto'],
     workspace: '@letterlock/cli',
   },
   agent: {
     dockerfile: 'deploy/Dockerfile.agent',
-    entries: { 'letterlock-agent': 'packages/agent/src/main.ts' },
-    protoFolders: ['proto'],
+    entries: {
+      'letterlock-agent': 'tools/image/agent-launcher.ts',
+      agent: 'packages/agent/src/main.ts',
+      startup: 'packages/agent/src/startup-main.ts',
+    },
+    type: 'commonjs',
+    compiled: 'agent',
+    protoFolders: [],
     workspace: '@letterlock/agent',
   },
 };

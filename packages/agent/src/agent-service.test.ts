@@ -42,21 +42,15 @@ let identity: Identity;
 let chain: readonly string[];
 let trust: Trust;
 let nonce = '';
-const done: string[] = [];
 
 beforeAll(async () => {
   world = await AgentWorld.start();
   identity = createIdentity();
   trust = world.trust();
-  const direct = createDirectService({
-    origin: world.server.origin,
-    identity,
-    meanwhile: () => done.push('something else'),
-  });
+  const direct = createDirectService({ origin: world.server.origin, identity });
   chain = (await direct.enrol(trust, enrolToken, AbortSignal.timeout(10_000))).map((der) =>
     certificatePem(decodeBase64url(der)),
   );
-  done.push('enrolled');
 }, 60_000);
 afterAll(() => world.stop(), 30_000);
 /** A call without a proof is answered with a nonce. */
@@ -205,10 +199,6 @@ function selfSigned(key: SigningKey): readonly string[] {
     ),
   ];
 }
-
-test('an agent does something else while the service works on its enrolment', () => {
-  expect(done).toEqual(['something else', 'enrolled']);
-});
 
 describe('the service for agents', () => {
   test('reads for a valid call: the secret is not there yet', async () => {

@@ -19,7 +19,7 @@ import { OnceFolder } from './once/once-folder.ts';
 import { OnceSecrets } from './once/once-secrets.ts';
 import { pause } from './pause.ts';
 import { RestartRequest } from './restart-request.ts';
-import type * as RpcModule from './rpc-client.ts';
+import { RpcClient } from './rpc-client.ts';
 import { nameOf, SecretStore } from './secret-store.ts';
 import { socketRoutes } from './socket-routes.ts';
 import { letIn, openSocket } from './socket.ts';
@@ -37,14 +37,14 @@ export interface AgentOptions {
   readonly signal: AbortSignal;
 }
 
-/** HTTP/2 is not needed before the certificate is there: the service is asked for that first. */
-const loadRpcClient = (): Promise<typeof RpcModule> => import('./rpc-client.ts');
 /**
- * What keeps the agent small once all of it is loaded. On the command line each of these makes V8 refuse the compiled code that Node brings of its own modules,
- * which costs a start a tenth of its time. They are looked at whenever memory is collected, or a function is about to be compiled.
+ * What keeps the agent small once all of it is loaded. While one of these is set V8 refuses compiled code, that of the image and what Node brings of its own modules,
+ * which makes a start slower. They are looked at whenever memory is collected, or a function is about to be compiled.
  * @source V8, SerializedCodeData::SanityCheck compares FlagList::Hash
  */
 const memoryFlags = ['--heap-growing-percent=5', '--no-sparkplug', '--no-maglev', '--no-turbofan'] as const;
+/** An agent that has no files by then may wait for long. */
+const loadingMilliseconds = 15_000;
 const checkTimeMilliseconds = 1000;
 const socketName = 'agent.sock';
 
@@ -63,12 +63,7 @@ export async function runAgent({ settings, paths = agentPaths, log, signal: oute
   const waiting = new Waiting(log, nowSeconds);
   const common = { nowSeconds, log, metrics, waiting };
   const store = new SecretStore();
-  const direct = createDirectService({
-    origin: settings.directOrigin,
-    identity,
-    // A failure comes again, and is told, when it is needed.
-    meanwhile: () => void loadRpcClient().catch(() => undefined),
-  });
+  const direct = createDirectService({ origin: settings.directOrigin, identity });
   const membership = new Membership({
     identity,
     issuer: direct,
@@ -78,18 +73,15 @@ export async function runAgent({ settings, paths = agentPaths, log, signal: oute
       nowSeconds,
     }),
     readToken: () => readToken(paths.enrolmentToken),
-    connect: async ({ trust, certificates }) => {
-      const { RpcClient } = await loadRpcClient();
-      for (const flag of memoryFlags) setFlagsFromString(flag);
-      return new RpcClient({
+    connect: ({ trust, certificates }) =>
+      new RpcClient({
         target: settings.agentTarget,
         trustDomain: settings.trustDomain,
         key: identity.signingKey,
         authorities: trust.authorities,
         certificates,
         nowSeconds,
-      });
-    },
+      }),
     readRenewal: (body) => readClaims(enrolResponse, body).chain,
     ...common,
   });
@@ -185,6 +177,8 @@ export async function runAgent({ settings, paths = agentPaths, log, signal: oute
   try {
     server = await openSocket(socket, routes, log);
     running.push(delivery.run(signal), checkTime(delivery, signal));
+    await Promise.race([delivery.ready, pause(loadingMilliseconds, signal)]);
+    for (const flag of memoryFlags) setFlagsFromString(flag);
     await Promise.race([delivery.ready, untilAborted(signal)]);
     if (!signal.aborted) log.info('The files are there');
     if (settings.mode === 'init') return 0;

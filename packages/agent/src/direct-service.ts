@@ -8,8 +8,6 @@ export interface DirectServiceOptions {
   /** `https://host:port` */
   readonly origin: string;
   readonly identity: Identity;
-  /** What can be done while the service works on an enrolment, which it does for longer than on anything else. */
-  readonly meanwhile?: () => void;
 }
 
 const callMilliseconds = 15_000;
@@ -30,11 +28,7 @@ export function createDirectService(o: DirectServiceOptions): Issuer & TargetSou
   return {
     enrol: (trust, token, signal) =>
       withClient(trust, async (client) => {
-        const { chain } = await client.enrol(token, {
-          signal,
-          timeoutMilliseconds: callMilliseconds,
-          onSending: () => o.meanwhile !== undefined && setImmediate(o.meanwhile),
-        });
+        const { chain } = await client.enrol(token, { signal, timeoutMilliseconds: callMilliseconds });
         return chain;
       }),
     bindingTarget: (trust, binding, signal) =>

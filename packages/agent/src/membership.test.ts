@@ -55,7 +55,7 @@ async function pod(
     },
     trustFolder: { read: () => world.trust },
     readToken: () => 'token',
-    connect: async ({ certificates }) => {
+    connect: ({ certificates }) => {
       did.push('connect');
       return {
         call: async () => {

@@ -42,7 +42,7 @@ export interface MembershipOptions extends Telemetry {
   readonly trustFolder: Pick<TrustFolder, 'read'>;
   /** Reads the enrolment token anew: the kubelet rotates it. @throws ProblemError 'unavailable' */
   readonly readToken: () => string;
-  readonly connect: (o: { readonly trust: Trust; readonly certificates: readonly string[] }) => Promise<RpcClient>;
+  readonly connect: (o: { readonly trust: Trust; readonly certificates: readonly string[] }) => RpcClient;
   readonly readRenewal: (body: Uint8Array) => Chain;
   readonly nowSeconds: () => number;
   readonly waiting: Waiting;
@@ -129,7 +129,7 @@ export class Membership {
     const isSameInstance = this.#link?.trust.instanceKey.thumbprint === trust.instanceKey.thumbprint;
     if (!isSameInstance || !this.#isValid) await this.#enrol(trust, signal);
     else if (nowSeconds() >= this.#held!.renewAtSeconds) await this.#renew(trust, signal);
-    else if (this.#link!.trust.seq !== trust.seq) await this.#connect(trust);
+    else if (this.#link!.trust.seq !== trust.seq) this.#connect(trust);
     const untilRenewal = (this.#held!.renewAtSeconds - nowSeconds()) * milliseconds;
     return Math.max(50, Math.min(this.#o.trustMilliseconds ?? trustMilliseconds, untilRenewal));
   }
@@ -138,7 +138,7 @@ export class Membership {
     const { issuer, readToken, log, metrics } = this.#o;
     const chain = await issuer.enrol(trust, readToken(), signal);
     this.#hold(chain);
-    await this.#connect(trust);
+    this.#connect(trust);
     metrics.count('enrolments');
     log.info(agentKeyMessages.enrolled, { key: this.#o.identity.id, ends: this.#held!.endsAtSeconds });
   }
@@ -148,7 +148,7 @@ export class Membership {
     const { readToken, readRenewal, log, metrics } = this.#o;
     const { body } = await this.#link!.rpc.call('Renew', () => canonicalize({ token: readToken() }), { signal });
     this.#hold(readRenewal(body));
-    await this.#connect(trust);
+    this.#connect(trust);
     metrics.count('renewals');
     log.info(agentKeyMessages.renewed, { key: this.#o.identity.id, ends: this.#held!.endsAtSeconds });
   }
@@ -178,9 +178,9 @@ export class Membership {
     log.warn('Found the clock of this node to differ from that of the service', { aheadSeconds });
   }
 
-  async #connect(trust: Trust): Promise<void> {
+  #connect(trust: Trust): void {
     const { connect, waiting } = this.#o;
-    this.#replaceLink({ trust, rpc: await connect({ trust, certificates: this.#held!.certificates }) });
+    this.#replaceLink({ trust, rpc: connect({ trust, certificates: this.#held!.certificates }) });
     waiting.over('membership');
   }
 

@@ -10,20 +10,24 @@ process.stdout.on('error', () => undefined);
 const stop = followSignals();
 const write = (line: string): void => void process.stdout.write(line);
 const now = (): Date => new Date();
-try {
-  const settings = readEnvironment(process.env);
-  const paths = {
-    secrets: join(folder, 'run'),
-    enrolmentToken: join(folder, 'token'),
-    trustBundle: join(folder, 'trust/bundle.jws'),
-  };
-  process.exitCode = await runAgent({
-    settings,
-    paths,
-    log: createLog({ level: settings.logLevel, write, now }),
-    signal: stop,
-  });
-} catch (error) {
-  createLog({ level: 'error', write, now }).error('Stopped', errorFacts(error));
-  process.exitCode = 1;
+async function main(): Promise<number> {
+  try {
+    const settings = readEnvironment(process.env);
+    const paths = {
+      secrets: join(folder, 'run'),
+      enrolmentToken: join(folder, 'token'),
+      trustBundle: join(folder, 'trust/bundle.jws'),
+    };
+    return await runAgent({
+      settings,
+      paths,
+      log: createLog({ level: settings.logLevel, write, now }),
+      signal: stop,
+    });
+  } catch (error) {
+    createLog({ level: 'error', write, now }).error('Stopped', errorFacts(error));
+    return 1;
+  }
 }
+
+void main().then((code) => (process.exitCode = code));

@@ -19,8 +19,6 @@ const root = join(import.meta.dirname, '../../../..');
 
 /** As in the image (tools/image/bundle.ts): without a compiler Node cannot read TypeScript. */
 export function bundleAgent(folder: string): string {
-  const banner =
-    "import { createRequire as __createRequire } from 'node:module'; const require = __createRequire(import.meta.url), __filename = import.meta.filename, __dirname = import.meta.dirname;";
   const { status, stderr } = spawnSync(
     process.execPath,
     [
@@ -28,19 +26,16 @@ export function bundleAgent(folder: string): string {
       join(import.meta.dirname, 'agent-process.ts'),
       `--outdir=${folder}`,
       '--bundle',
-      '--splitting',
       '--platform=node',
-      '--format=esm',
+      '--format=cjs',
       '--target=node26',
       '--conditions=@letterlock/source',
-      `--alias:node:http=${join(root, 'tools/image/node-http.cjs')}`,
-      `--banner:js=${banner}`,
       '--log-level=warning',
     ],
     { cwd: root, encoding: 'utf8' },
   );
   if (status !== 0) throw new Error(`Cannot bundle the agent: ${stderr}`);
-  writeFileSync(join(folder, 'package.json'), '{"type":"module"}');
+  writeFileSync(join(folder, 'package.json'), '{"type":"commonjs"}');
   return join(folder, 'agent-process.js');
 }
 
