@@ -1636,6 +1636,9 @@ spec:
           - pods/resize
           - pods/ephemeralcontainers
         scope: Namespaced
+  matchConditions:
+    - expression: request.?subResource.orValue('') != 'status' || object.metadata.?annotations.orValue({}) != oldObject.metadata.?annotations.orValue({}) || object.metadata.?labels.orValue({}) != oldObject.metadata.?labels.orValue({})
+      name: is-more-than-status
   variables:
     - expression: object.metadata.?annotations.orValue({})
       name: annotations

@@ -249,6 +249,10 @@ export const attacks: Readonly<Record<string, readonly Attempt[]>> = {
       run: patch(victim, 'status', { metadata: { annotations: { 'letterlock.dev/status': 'other' } } }),
     },
     {
+      title: 'a label of ours is removed through the status',
+      run: patch(victim, 'status', { metadata: { labels: { 'letterlock.dev/inject': null } } }),
+    },
+    {
       title: 'a running server is taken out of the webhook',
       run: kubectl(
         serviceNamespace,

@@ -11,7 +11,9 @@
 ---
 {{- /* Image, resources and metadata are what a running pod can change of what enrolment looked at. */}}
 {{- $sameOurs := "variables.%[1]sBefore.all(k, !k.startsWith('letterlock.dev/') || (k in variables.%[1]s && variables.%[1]s[k] == variables.%[1]sBefore[k])) && variables.%[1]s.all(k, !k.startsWith('letterlock.dev/') || k in variables.%[1]sBefore)" }}
+{{- /* Every report of every kubelet comes by. It cannot change a spec, and a condition that lets it go costs the API server a third of the validations. */}}
 {{- $edit := dict "root" . "name" "live-edit" "operations" (list "UPDATE") "resources" (list "pods" "pods/status" "pods/resize" "pods/ephemeralcontainers")
+  "conditions" (list (dict "name" "is-more-than-status" "expression" "request.?subResource.orValue('') != 'status' || object.metadata.?annotations.orValue({}) != oldObject.metadata.?annotations.orValue({}) || object.metadata.?labels.orValue({}) != oldObject.metadata.?labels.orValue({})"))
   "variables" (list
     (dict "name" "annotations" "expression" "object.metadata.?annotations.orValue({})")
     (dict "name" "annotationsBefore" "expression" "oldObject.metadata.?annotations.orValue({})")
