@@ -70,12 +70,17 @@ function busyMilliseconds(): number {
   return cpus().reduce((sum, { times: { user, nice, sys, irq } }) => sum + user + nice + sys + irq, 0);
 }
 
+/** The API server ends a watch that falls behind; the next one begins with every pod as it is by then. */
+async function* watchPods(api: Api, kind: string): AsyncIterable<Event> {
+  const query = { watch: 'true', labelSelector: `${label}=${kind}` };
+  for (const end = performance.now() + limitSeconds * 1000; performance.now() < end;) {
+    yield* api.follow({ method: 'GET', path: pods, query, timeoutSeconds: limitSeconds }) as AsyncIterable<Event>;
+  }
+}
+
 /** Milliseconds from the first request until each is Ready. */
 export async function startAll(api: Api, wanted: PodsToStart): Promise<number[]> {
   const { count, kind, annotations } = wanted;
-  const { metadata } = (await api.ask({ method: 'GET', path: pods, query: { limit: '1' } })) as {
-    readonly metadata: { readonly resourceVersion: string };
-  };
   const begin = performance.now();
   const making = Promise.all(
     Array.from({ length: count }, (_, index) => {
@@ -85,10 +90,8 @@ export async function startAll(api: Api, wanted: PodsToStart): Promise<number[]>
     }),
   );
   const ready = new Map<string, number>();
-  const query = { watch: 'true', labelSelector: `${label}=${kind}`, resourceVersion: metadata.resourceVersion };
   const follow = async (): Promise<void> => {
-    const events = api.follow({ method: 'GET', path: pods, query, timeoutSeconds: limitSeconds });
-    for await (const { object } of events as AsyncIterable<Event>) {
+    for await (const { object } of watchPods(api, kind)) {
       const { phase, message } = object.status;
       // Nothing would come of waiting for it, such as after an eviction by the kubelet.
       if (phase === 'Failed') throw new Error(`Pod ${object.metadata.name} has failed: ${message}`);
@@ -98,7 +101,7 @@ export async function startAll(api: Api, wanted: PodsToStart): Promise<number[]>
       }
       if (ready.size === count) return;
     }
-    throw new Error(`Only ${ready.size} of ${count} pods (${kind}) were Ready when the API server ended the watch`);
+    throw new Error(`Only ${ready.size} of ${count} pods (${kind}) were Ready after ${limitSeconds} s`);
   };
   await Promise.all([making, follow()]);
   return [...ready.values()];
