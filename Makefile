@@ -36,6 +36,9 @@ demo-kubernetes: program ## Show the main job on a real Kubernetes: of KUBECONFI
 bench: program ## Measure wraps, opens and full cycles (needs Go)
 	@bench/bench.sh $(ARGUMENTS)
 
+bench-core: setup ## Measure a cycle without TLS and HTTP, in half a minute; ARGUMENTS='--size 65536'
+	@node $(SOURCES) bench/core.ts $(ARGUMENTS)
+
 bench-agent: program ## Measure the memory of agent and keeper (Linux); ARGUMENTS=keeper
 	@bench/agent.sh $(ARGUMENTS)
 
@@ -101,5 +104,5 @@ test-interop: program
 test-fuzz: program
 	@e2e/fuzz/run.sh
 
-.PHONY: help setup program build check test test-all demo demo-kubernetes image e2e bench bench-agent bench-kubernetes bench-peers faults mutants wycheproof \
+.PHONY: help setup program build check test test-all demo demo-kubernetes image e2e bench bench-core bench-agent bench-kubernetes bench-peers faults mutants wycheproof \
 	golden generate check-format check-lint check-types check-unused check-generated test-quick test-unit test-interop test-fuzz package test-package

@@ -60,7 +60,11 @@ export function tableLines(heading: readonly string[], rows: readonly (readonly 
 
 /** CPU seconds of a process and its threads so far. Linux only. */
 export function cpuSecondsOf(processId: number): number {
-  const stat = readFileSync(`/proc/${processId}/stat`, 'utf8');
+  return cpuSecondsIn(readFileSync(`/proc/${processId}/stat`, 'utf8'));
+}
+
+/** The same, by the text of its `stat`. */
+export function cpuSecondsIn(stat: string): number {
   // The name may hold spaces and parentheses; user and system time are the 14th and 15th field.
   const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
   return (Number(fields[11]) + Number(fields[12])) / ticksPerSecond;

@@ -10,6 +10,7 @@ import { keepers } from './keepers.ts';
 import type { Part } from './part.ts';
 import { podStart } from './pod-start.ts';
 import { podsAtOnce } from './pods-at-once.ts';
+import { reads } from './reads.ts';
 
 /** In the order in which they run. */
 const parts: Readonly<Record<string, Part>> = {
@@ -17,6 +18,7 @@ const parts: Readonly<Record<string, Part>> = {
   admission,
   'pod-start': podStart,
   'pods-at-once': podsAtOnce,
+  reads,
   keepers,
   'agent-memory': agentMemory,
   controller,

@@ -35,7 +35,7 @@ interface Summary {
 }
 
 const pods = `/api/v1/namespaces/${shop}/pods`;
-const label = 'measured';
+export const label = 'measured';
 const kinds = [
   { kind: 'without', words: 'without the agent', annotations: {} },
   { kind: 'empty', words: 'with an empty sidecar', annotations: {}, hasEmptySidecar: true },
