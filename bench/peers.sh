@@ -47,6 +47,6 @@ run() { "$cache/bin/loadgen" -letterlock "$letterlock" -etcd "$etcd" -bao "$BAO"
 if [ $# -gt 0 ]; then
   run "$@"
 else
-  run -concurrency 16 -repeat 3
+  run -concurrency 1,16 -repeat 3
   run -stores etcd -bao-storages raft -concurrency 16 -repeat 3
 fi
