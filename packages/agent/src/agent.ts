@@ -43,8 +43,6 @@ export interface AgentOptions {
  * @source V8, SerializedCodeData::SanityCheck compares FlagList::Hash
  */
 const memoryFlags = ['--heap-growing-percent=5', '--no-sparkplug', '--no-maglev', '--no-turbofan'] as const;
-/** An agent that has no files by then may wait for long. */
-const loadingMilliseconds = 15_000;
 const checkTimeMilliseconds = 1000;
 const socketName = 'agent.sock';
 
@@ -73,15 +71,17 @@ export async function runAgent({ settings, paths = agentPaths, log, signal: oute
       nowSeconds,
     }),
     readToken: () => readToken(paths.enrolmentToken),
-    connect: ({ trust, certificates }) =>
-      new RpcClient({
+    connect: ({ trust, certificates }) => {
+      for (const flag of memoryFlags) setFlagsFromString(flag);
+      return new RpcClient({
         target: settings.agentTarget,
         trustDomain: settings.trustDomain,
         key: identity.signingKey,
         authorities: trust.authorities,
         certificates,
         nowSeconds,
-      }),
+      });
+    },
     readRenewal: (body) => readClaims(enrolResponse, body).chain,
     ...common,
   });
@@ -177,8 +177,6 @@ export async function runAgent({ settings, paths = agentPaths, log, signal: oute
   try {
     server = await openSocket(socket, routes, log);
     running.push(delivery.run(signal), checkTime(delivery, signal));
-    await Promise.race([delivery.ready, pause(loadingMilliseconds, signal)]);
-    for (const flag of memoryFlags) setFlagsFromString(flag);
     await Promise.race([delivery.ready, untilAborted(signal)]);
     if (!signal.aborted) log.info('The files are there');
     if (settings.mode === 'init') return 0;
