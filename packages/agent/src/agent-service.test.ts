@@ -4,7 +4,7 @@ import { connect as connectHttp2 } from 'node:http2';
 import { once } from 'node:events';
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from '@jest/globals';
 import { ChannelCredentials, Client, Metadata, type ServiceError } from '@grpc/grpc-js';
-import { createIdentity, type Identity } from '@letterlock/client';
+import { createIdentity, LetterlockClient, type Identity } from '@letterlock/client';
 import {
   certificatePem,
   createProof,
@@ -199,6 +199,17 @@ function selfSigned(key: SigningKey): readonly string[] {
     ),
   ];
 }
+
+test('the SDK tells who enrols when the request leaves', async () => {
+  const done: string[] = [];
+  using client = new LetterlockClient({
+    address: world.server.origin,
+    trust: { pinned: trust.instanceKey.thumbprint },
+    identity,
+  });
+  await client.enrol(enrolToken, { onSending: () => setImmediate(() => done.push('something else')) });
+  expect(done).toEqual(['something else']);
+});
 
 describe('the service for agents', () => {
   test('reads for a valid call: the secret is not there yet', async () => {
