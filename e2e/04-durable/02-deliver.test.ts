@@ -39,6 +39,13 @@ export const steps: readonly Step[] = [
       }
     },
   }),
+  networkPolicyStep({
+    title: 'kubectl letterlock doctor reads the warnings of every replica, although the API server is kept from them',
+    run(world) {
+      const { stdout } = world.tryLetterlock('kubernetes doctor');
+      if (!stdout.includes('none at 3 of 3 replicas')) throw new Error(stdout);
+    },
+  }),
   {
     title: 'a keeper passes on the key of what the service cannot read',
     seconds: 240,

@@ -6,6 +6,7 @@ import { CommandError, usage } from '../exit-status.ts';
 import { withoutGiven } from '../given.ts';
 import type { Environment } from '../settings.ts';
 import type { OptionSpecs } from '../verb.ts';
+import { readForwarded, type PodDocument } from './port-forward.ts';
 
 export interface KubectlOutcome {
   readonly isOk: boolean;
@@ -13,8 +14,12 @@ export interface KubectlOutcome {
   readonly stderr: string;
 }
 
-/** Runs one command. Shape of input: a manifest. */
-export type Kubectl = (words: readonly string[], input?: string) => Promise<KubectlOutcome>;
+export interface Kubectl {
+  /** Runs one command. Shape of input: a manifest. */
+  (words: readonly string[], input?: string): Promise<KubectlOutcome>;
+  /** By a forwarded port; undefined where that fails. Default: there are none. */
+  readonly readForwarded?: (document: PodDocument) => Promise<unknown>;
+}
 
 /** Options that choose the cluster, as kubectl names them. */
 export const clusterOptions = {
@@ -57,7 +62,7 @@ export function kubectlOf(options: ClusterChoice): Kubectl {
     ...(options.kubeconfig === undefined ? [] : [`--kubeconfig=${options.kubeconfig}`]),
     ...(options.context === undefined ? [] : [`--context=${options.context}`]),
   ];
-  return (words, input = '') =>
+  const run: Kubectl = (words, input = '') =>
     new Promise((resolve, reject) => {
       const given = [
         options.kubeconfig ?? '',
@@ -77,6 +82,7 @@ export function kubectlOf(options: ClusterChoice): Kubectl {
       child.stdin?.on('error', () => undefined);
       child.stdin?.end(input);
     });
+  return Object.assign(run, { readForwarded: (document: PodDocument) => readForwarded(choice, document) });
 }
 
 /** One object, or undefined where there is none of this name. @throws CommandError when the cluster does not answer or refuses */

@@ -39,6 +39,22 @@ describe('kubectl letterlock doctor', () => {
     ]);
   });
 
+  test('asks by a forwarded port those that the API server cannot reach', async () => {
+    const asked: string[] = [];
+    const cluster = {
+      ...sound,
+      objects: { ...sound.objects, pods },
+      documents: { [path(first)]: { status: 'ready' } },
+    };
+    const readForwarded = async ({ pod }: { readonly pod: string }) => {
+      asked.push(pod);
+      return { status: 'ready', warnings: ['audit_sink'] };
+    };
+    const findings = await diagnoseCluster(Object.assign(fakeKubectl(cluster), { readForwarded }), now);
+    expect(findings.filter(({ check }) => check === 'warnings')).toMatchObject([{ level: 'warn' }]);
+    expect(asked).toEqual([second]);
+  });
+
   test('claims nothing when it may not ask', async () => {
     expect(await warningsOf({})).toEqual([]);
   });

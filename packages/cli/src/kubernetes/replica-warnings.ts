@@ -41,14 +41,16 @@ export async function checkWarnings(kubectl: Kubectl, pods: readonly Pod[]): Pro
   });
 }
 
-/** @returns undefined where it cannot be asked: a NetworkPolicy may keep the API server out, or the user may not */
+/** @returns undefined where it cannot be asked, as by a user who may not */
 async function readWarnings(kubectl: Kubectl, { metadata }: Pod): Promise<readonly string[] | undefined> {
-  const place = `/api/v1/namespaces/${metadata.namespace ?? ''}/pods/${metadata.name}:${healthPort}/proxy/readyz`;
-  try {
-    const { warnings = [] } = (await readPath(kubectl, place)) as { readonly warnings?: readonly unknown[] };
-    return warnings.filter((warning) => typeof warning === 'string');
-  } catch (error) {
-    if (error instanceof CommandError) return undefined;
-    throw error;
-  }
+  const { namespace = '', name: pod } = metadata;
+  const place = `/api/v1/namespaces/${namespace}/pods/${pod}:${healthPort}/proxy/readyz`;
+  const readiness = await readPath(kubectl, place, '--request-timeout=2s').catch((error: unknown) => {
+    if (!(error instanceof CommandError)) throw error;
+    // The chart's NetworkPolicy opens this port to pods alone, and an API server is seldom one.
+    return kubectl.readForwarded?.({ namespace, pod, port: healthPort, path: '/readyz' });
+  });
+  if (readiness === undefined) return undefined;
+  const { warnings = [] } = readiness as { readonly warnings?: readonly unknown[] };
+  return warnings.filter((warning) => typeof warning === 'string');
 }
