@@ -100,8 +100,8 @@ export const steps: readonly Step[] = [
   },
   {
     title: '0 alarms',
-    run(world) {
-      const count = alarms(world);
+    async run(world) {
+      const count = await alarms(world);
       if (count !== 0) throw new Error(`${count} alarms`);
     },
   },

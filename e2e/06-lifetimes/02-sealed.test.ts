@@ -119,7 +119,7 @@ export const steps: readonly Step[] = [
         return write(world, { by: { namespace: ci, pod: 'writer' }, to: shop, password }).stdout.endsWith(' 201');
       });
       await writeAndRead(world, 'next-update', { ...readerCounts, late: 1 });
-      const [counted, started] = [alarms(world), restarts(world) - Number(world.facts.get(restartsBefore))];
+      const [counted, started] = [await alarms(world), restarts(world) - Number(world.facts.get(restartsBefore))];
       world.note(`${counted} alarms, ${started} restarts`);
       if (counted !== 0 || started !== 0) throw new Error(`${counted} alarms, ${started} restarts`);
     },
@@ -137,8 +137,8 @@ export const steps: readonly Step[] = [
   },
   {
     title: '0 alarms at the end',
-    run(world) {
-      const count = alarms(world);
+    async run(world) {
+      const count = await alarms(world);
       if (count !== 0) throw new Error(`${count} alarms`);
     },
   },

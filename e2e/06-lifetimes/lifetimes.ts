@@ -1,4 +1,5 @@
 /** What this story has: the service with certificates of two minutes, readers and a writer, and what it counts of them. @module */
+import { withForwards } from '../run/forward.ts';
 import type { AdminPod } from '../run/admin-pod.ts';
 import type { World } from '../run/world.ts';
 import { demandWrite, everyPodHas } from '../run/workloads.ts';
@@ -64,8 +65,9 @@ export function restarts(world: World): number {
 }
 
 /** Alarms of enrolments: what the server counts, or the events if they are more. */
-export function alarms(world: World): number {
-  const text = world.kubectl(`get --raw /api/v1/namespaces/${service}/pods/letterlock-server-0:9090/proxy/metrics`);
+export async function alarms(world: World): Promise<number> {
+  const server = { namespace: service, pods: ['letterlock-server-0'], port: 9090 };
+  const text = await withForwards(world, server, async ([place]) => (await fetch(`http://${place}/metrics`)).text());
   const counted = /^letterlock_enrolment_alarms_total (\d+)$/m.exec(text)?.[1];
   if (counted === undefined) throw new Error('The server does not count alarms');
   const words = 'get events -A --field-selector reason=DoubleEnrolment -o name';

@@ -70,8 +70,10 @@ async function outage(world: World): Promise<void> {
       if (found === 'unreviewed' || found === '') throw new Error(`A reader has ${JSON.stringify(found)}`);
       if (world.runInContainer(container, socketCommand) !== '200') throw new Error('A socket does not answer');
     }
-    const { status } = await fetch(`http://${server}:9090/readyz`, { signal: AbortSignal.timeout(5000) });
-    if (status !== 200) throw new Error(`The server says ${status}`);
+    // From a pod: the chart's NetworkPolicy opens this port to nobody else.
+    const curl = `curl -s --max-time 5 -w %{http_code} -o /dev/null http://${server}:9090/readyz`;
+    const status = world.runInContainer(writer, curl.split(' '));
+    if (status !== '200') throw new Error(`The server says ${status}`);
     world.note(`away for ${Math.round((Date.now() - started) / 1000)} s`);
   } finally {
     await world.start('kube-apiserver');
