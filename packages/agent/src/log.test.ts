@@ -1,5 +1,14 @@
 import { expect, test } from '@jest/globals';
-import { errorFacts } from './log.ts';
+import { createLog, errorFacts } from './log.ts';
+
+test("createLog() escapes line separators and terminal controls in other people's text", () => {
+  let written = '';
+  const log = createLog({ level: 'info', write: (line) => (written += line), now: () => new Date(0) });
+
+  log.info('Refused', { detail: 'a\n\u0085\u009b2J' });
+
+  expect(written).toContain('"detail":"a\\n\\u0085\\u009b2J"}\n');
+});
 
 test('errorFacts() leaves out the text of an error that quotes what could not be read', () => {
   let quoting: unknown;

@@ -1,5 +1,5 @@
 /** The agent's log: one JSON object a line, a constant sentence and facts as fields. Secrets print as [redacted]. @module */
-import { isProblemError } from '@letterlock/protocol';
+import { escapeJson, isProblemError } from '@letterlock/protocol';
 import { logLevels, type LogLevel } from './environment.ts';
 
 export type LogFacts = Readonly<Record<string, unknown>>;
@@ -14,7 +14,7 @@ export function createLog(o: {
   const most = logLevels.indexOf(o.level);
   const at = (level: LogLevel) => (sentence: string, facts?: LogFacts) => {
     if (logLevels.indexOf(level) > most) return;
-    o.write(`${JSON.stringify({ time: o.now().toISOString(), level, msg: sentence, ...facts })}\n`);
+    o.write(`${escapeJson(JSON.stringify({ time: o.now().toISOString(), level, msg: sentence, ...facts }))}\n`);
   };
   return { error: at('error'), warn: at('warn'), info: at('info'), debug: at('debug') };
 }

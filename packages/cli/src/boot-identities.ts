@@ -68,7 +68,10 @@ export async function vouch(
     }
     return confirm(
       context.terminal,
-      `${asksFor(shown)}\n${isOfCluster ? 'A cluster attests it that is not pinned' : 'Nothing attests it'}: ${compare}`,
+      [
+        ...asksFor(shown),
+        `${isOfCluster ? 'A cluster attests it that is not pinned' : 'Nothing attests it'}: ${compare}`,
+      ],
       isOfCluster ? `pin the cluster: "letterlock trust cluster"; or ${byHand}` : byHand,
     );
   }
@@ -78,7 +81,12 @@ export async function vouch(
     trusted.includes(identity) ||
     (await confirm(
       context.terminal,
-      `${asksFor(shown)}\nIt is attested by the static identity\n  ${identity}\nwhich is new here. Compare it with who runs the service, or the boot fingerprint with the log of the server.`,
+      [
+        ...asksFor(shown),
+        'It is attested by the static identity',
+        `  ${identity}`,
+        'which is new here. Compare it with who runs the service, or the boot fingerprint with the log of the server.',
+      ],
       'give the fingerprint of its static identity with --trust-boot, or its boot fingerprint from the log with --boot',
     ));
   if (isAccepted) pinBootIdentities(context, knowledge.fingerprint, [identity]);
@@ -118,6 +126,6 @@ export function attestedIdentity(
 const byHand = 'give the boot fingerprint from the log of the server with --boot';
 const compare = 'compare the fingerprint with the log of the server, not with the network.';
 
-function asksFor({ boot, trustDomain }: Boot): string {
-  return `A process of ${trustDomain} asks for your share. Its boot fingerprint is\n  ${boot}`;
+function asksFor({ boot, trustDomain }: Boot): readonly string[] {
+  return [`A process of ${trustDomain} asks for your share. Its boot fingerprint is`, `  ${boot}`];
 }

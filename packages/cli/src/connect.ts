@@ -125,8 +125,11 @@ export async function acceptFirstContact(
 ): Promise<void> {
   const isAccepted = await confirm(
     context.terminal,
-    `First contact with ${shown.address}, trust domain ${shown.trustDomain}.\n` +
-      `Its fingerprint is ${fingerprint}\nCompare it with what who runs the service tells you.`,
+    [
+      `First contact with ${shown.address}, trust domain ${shown.trustDomain}.`,
+      `Its fingerprint is ${fingerprint}`,
+      'Compare it with the fingerprint that the operator of the service gave you.',
+    ],
     'ask who runs the service for its fingerprint, and give it with --trust',
   );
   if (!isAccepted) throw new CommandError('integrity', 'Cannot trust the server: its fingerprint was not accepted');

@@ -1,6 +1,6 @@
 import { describe, expect, test } from '@jest/globals';
 import fc from 'fast-check';
-import { escapeBytesForTerminal, escapeForTerminal, escapeJson } from './escape-for-terminal.ts';
+import { escapeBytesForTerminal, escapeForTerminal } from './escape-for-terminal.ts';
 
 describe('escapeForTerminal()', () => {
   test.each([
@@ -10,21 +10,17 @@ describe('escapeForTerminal()', () => {
     { name: 'direction overrides', text: 'a\u202Eb', escaped: 'a\\u{202e}b' },
     { name: 'line separators', text: 'a\u2028b', escaped: 'a\\u{2028}b' },
     { name: 'invisible tags', text: 'a\u{E0041}b', escaped: 'a\\u{e0041}b' },
+    { name: 'line feeds and tabs', text: 'a\nb\tc', escaped: 'a\\x0ab\\x09c' },
+    { name: 'repeated spaces', text: 'a   b', escaped: 'a \\x20\\x20b' },
+    { name: 'spaces at either end', text: ' a ', escaped: '\\x20a\\x20' },
+    { name: 'spaces that an invisible character separates', text: 'a \uFE0F b', escaped: 'a \uFE0F\\x20b' },
+    { name: 'characters that look like spaces', text: 'a\u00A0\u3000\u2800b', escaped: 'a\\xa0\\u{3000}\\u{2800}b' },
   ])('shows $name', ({ text, escaped }) => {
     expect(escapeForTerminal(text)).toBe(escaped);
   });
 
-  test('leaves text, tabs and line feeds alone', () => {
-    expect(escapeForTerminal('Grüße\t→ 漢字\n')).toBe('Grüße\t→ 漢字\n');
-  });
-});
-
-describe('escapeJson()', () => {
-  test('shows what JSON leaves as it is, and keeps the value', () => {
-    const value = 'é\n\u009b2J \u202E \u2028 \u{E0041}';
-    const escaped = escapeJson(JSON.stringify(value));
-    expect(escaped).toBe('"é\\n\\u009b2J \\u202e \\u2028 \\udb40\\udc41"');
-    expect(JSON.parse(escaped)).toBe(value);
+  test('leaves ordinary text alone', () => {
+    expect(escapeForTerminal('Grüße → 漢字, café')).toBe('Grüße → 漢字, café');
   });
 });
 

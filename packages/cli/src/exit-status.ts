@@ -170,6 +170,7 @@ function problemMessage(problem: ProblemError): string {
 }
 
 function ending(status: number, message: string, next?: string): Ending {
-  const text = escapeForTerminal(message).replaceAll(/\s+/g, ' ').trim();
-  return { status, line: `letterlock: ${text}${next === undefined ? '' : `; ${next}`}` };
+  // Other programs' messages may have several lines. The advice can hold other people's text too, such as an origin.
+  const text = message.replaceAll(/[\t\n ]+/g, ' ').trim();
+  return { status, line: `letterlock: ${escapeForTerminal(next === undefined ? text : `${text}; ${next}`)}` };
 }

@@ -1,5 +1,10 @@
-/** Results on standard output, as a table or as JSON; notes for people on standard error. @module */
-import { escapeForTerminal, escapeJson } from './escape-for-terminal.ts';
+/**
+ * Prints results on standard output, as a table or as JSON, and notes for people on standard error. Every method
+ * escapes its text, so callers pass names and reasons as they received them.
+ * @module
+ */
+import { escapeJson } from '@letterlock/protocol';
+import { escapeDocument, escapeForTerminal, escapeLines, escapeValue, type Lines } from './escape-for-terminal.ts';
 
 /** A value of a result. Times are seconds and shown as such in JSON. */
 export type ResultValue =
@@ -43,15 +48,9 @@ export class Output {
 
   /** One result: JSON, or labelled lines for people. `--quiet` leaves its first line's text, for scripts. */
   result(result: Result, rows: readonly Row[]): void {
-    const lines = rows.flatMap(([label, text]) => [text ?? []].flat().map((each) => ({ label, text: each })));
     if (this.isJson) this.#json(result);
-    else if (this.isQuiet) this.#write(`${escapeForTerminal(lines[0]?.text ?? '')}\n`);
-    else {
-      const width = Math.max(...lines.map(({ label }) => label.length));
-      for (const { label, text } of lines) {
-        this.#write(`${label === '' ? '' : `${label.padEnd(width)}  `}${escapeForTerminal(text)}\n`);
-      }
-    }
+    else if (this.isQuiet) this.#write(`${escapeValue(linesOf(rows)[0]?.text ?? '')}\n`);
+    else this.#write(formatRows(rows));
   }
 
   /** Many results: JSON array under a name, or a table with a head. */
@@ -67,7 +66,7 @@ export class Output {
     }
     const lines = items.map((item) => cells(item).map(escapeForTerminal));
     const rows = this.isQuiet ? lines : [head, ...lines];
-    const widths = head.map((_, column) => Math.max(...rows.map((row) => row[column]?.length ?? 0)));
+    const widths = head.map((_, column) => rows.reduce((widest, row) => Math.max(widest, row[column]?.length ?? 0), 0));
     for (const row of rows) {
       this.#write(
         `${row
@@ -78,14 +77,29 @@ export class Output {
     }
   }
 
-  /** Text as it is, such as a certificate. */
-  text(text: string): void {
-    this.#write(text);
+  /** Prints one line of a log: its fields, separated by two spaces. */
+  fields(fields: readonly string[]): void {
+    this.#write(`${fields.map(escapeForTerminal).join('  ')}\n`);
   }
 
-  /** A note for a person on standard error; `--quiet` leaves it out. */
-  note(text: string): void {
-    if (!this.isQuiet) this.#writeNote(`${escapeForTerminal(text)}\n`);
+  /** Prints one line that is already JSON, such as a line of an audit file. */
+  jsonLine(line: string): void {
+    this.#write(`${escapeJson(line).replaceAll('\n', '\\n')}\n`);
+  }
+
+  /** Prints a document, such as a certificate. Its line breaks stay, so never build it from other people's text. */
+  text(text: string): void {
+    this.#write(escapeDocument(text));
+  }
+
+  /** Prints a note for a person on standard error, unless `--quiet` is given. Pass an array for several lines. */
+  note(lines: Lines): void {
+    if (!this.isQuiet) this.#writeNote(`${escapeLines(lines)}\n`);
+  }
+
+  /** Prints labelled lines as a note. */
+  noteRows(rows: readonly Row[]): void {
+    if (!this.isQuiet) this.#writeNote(formatRows(rows));
   }
 
   /** A warning on standard error, also with `--quiet`; each is told once. */
@@ -96,8 +110,21 @@ export class Output {
   }
 
   #json(value: Result): void {
-    this.#write(`${escapeJson(JSON.stringify(value))}\n`);
+    this.jsonLine(JSON.stringify(value));
   }
+}
+
+function linesOf(rows: readonly Row[]): readonly { readonly label: string; readonly text: string }[] {
+  return rows.flatMap(([label, text]) => [text ?? []].flat().map((each) => ({ label, text: each })));
+}
+
+/** A line without a label is indented like the others, so that its text cannot pass for a label. */
+function formatRows(rows: readonly Row[]): string {
+  const lines = linesOf(rows).map(({ label, text }) => ({ label: escapeValue(label), text }));
+  const width = lines.reduce((widest, { label }) => Math.max(widest, label.length), 0);
+  return lines
+    .map(({ label, text }) => `${width === 0 ? '' : label.padEnd(width + 2)}${escapeForTerminal(text)}\n`)
+    .join('');
 }
 
 export interface ProgressStream {
@@ -121,7 +148,7 @@ export async function withProgress<T>(
   let timer: NodeJS.Timeout = setTimeout(() => {
     timer = setInterval(() => {
       const seconds = Math.floor((delayMilliseconds + ticks * frameMilliseconds) / 1000);
-      stream.write(`\r${frames[ticks % frames.length]!} ${what} (${seconds} s)\x1b[K`);
+      stream.write(`\r${frames[ticks % frames.length]!} ${escapeForTerminal(what)} (${seconds} s)\x1b[K`);
       ticks += 1;
     }, frameMilliseconds);
   }, delayMilliseconds);

@@ -1,5 +1,6 @@
-/** Questions to a person at a terminal. Where nobody can answer it is a usage error. @module */
+/** Questions to a person at a terminal, escaped like all other output. Where nobody can answer it is a usage error. @module */
 import type { ReadStream } from 'node:tty';
+import { escapeLines, type Lines } from './escape-for-terminal.ts';
 import { usage } from './exit-status.ts';
 
 export interface Terminal {
@@ -17,9 +18,9 @@ const answerBytes = 1024;
 const quietMilliseconds = 100;
 
 /** Asks a question that only the word `yes` accepts. @throws usage without a terminal, saying what to give instead */
-export async function confirm(terminal: Terminal, question: string, instead: string): Promise<boolean> {
+export async function confirm(terminal: Terminal, question: Lines, instead: string): Promise<boolean> {
   requireTerminal(terminal, 'Cannot ask', instead);
-  const answer = await readLine(terminal, `${question} Type yes to accept: `, { isShown: true, instead });
+  const answer = await readLine(terminal, `${escapeLines(question)} Type yes to accept: `, { isShown: true, instead });
   return new TextDecoder().decode(answer).trim() === 'yes';
 }
 
@@ -32,7 +33,10 @@ export async function choose<const T extends string>(
 ): Promise<T> {
   requireTerminal(terminal, 'Cannot ask', instead);
   for (;;) {
-    const line = await readLine(terminal, `${question} (${choices.join(' or ')}): `, { isShown: true, instead });
+    const line = await readLine(terminal, `${escapeLines(question)} (${choices.join(' or ')}): `, {
+      isShown: true,
+      instead,
+    });
     const answer = new TextDecoder().decode(line);
     const found = choices.find((choice) => choice === answer.trim());
     if (found !== undefined) return found;
@@ -51,13 +55,13 @@ export async function readHidden(
   limitBytes = answerBytes,
 ): Promise<Uint8Array<ArrayBuffer>> {
   requireTerminal(terminal, 'Cannot ask', instead);
-  return readLine(terminal, `${question}: `, { isShown: false, instead, limitBytes });
+  return readLine(terminal, `${escapeLines(question)}: `, { isShown: false, instead, limitBytes });
 }
 
 /** Waits for any key. @throws usage without a terminal; an interrupt becomes an AbortError */
 export async function waitForKey(terminal: Terminal, question: string, instead: string): Promise<void> {
   requireTerminal(terminal, 'Cannot wait for a key', instead);
-  await readBytes(terminal, question, (bytes) => bytes.length > 0);
+  await readBytes(terminal, `${escapeLines(question.trimEnd())} `, (bytes) => bytes.length > 0);
   terminal.write('\n');
 }
 

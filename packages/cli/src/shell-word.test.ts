@@ -1,5 +1,6 @@
 import { describe, expect, test } from '@jest/globals';
 import { execFileSync } from 'node:child_process';
+import { escapeForTerminal } from './escape-for-terminal.ts';
 import { shellWord } from './shell-word.ts';
 
 describe('shellWord()', () => {
@@ -10,6 +11,7 @@ describe('shellWord()', () => {
   test.each([
     { name: 'nothing', text: '' },
     { name: 'a blank', text: '/home/alice/my keys' },
+    { name: 'repeated and unusual spaces', text: 'a  b\u00A0c' },
     { name: 'an apostrophe', text: "alice's key" },
     { name: 'a command', text: '$(touch x);`touch x` && !! "*" \\ > y | z &' },
     { name: 'a home that is none', text: '~/alice.key' },
@@ -19,6 +21,6 @@ describe('shellWord()', () => {
     const word = shellWord(text);
 
     expect(execFileSync('bash', ['-c', `printf '<%s>' ${word}`], { encoding: 'utf8' })).toBe(`<${text}>`);
-    expect(word).not.toMatch(/\p{Cc}|\p{Cf}/u);
+    expect(escapeForTerminal(word)).toBe(word);
   });
 });

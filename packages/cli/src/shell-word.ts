@@ -1,13 +1,14 @@
 /** Words of a command that a person is advised to paste. No sign stays in them that a shell or a terminal acts on. @module */
+import { escapeForTerminal } from './escape-for-terminal.ts';
 
 const plain = /^[\w@%+:,./-]+$/;
-const unprintable = /[\p{C}\p{Zl}\p{Zp}]/u;
 
-/** A path, name or address as one word for bash and zsh; quoted only where it must be. */
+/** Quotes a path, name or address as one word for bash and zsh, so that printing it changes nothing. */
 export function shellWord(text: string): string {
   if (plain.test(text)) return text;
-  if (!unprintable.test(text)) return `'${text.replaceAll("'", `'\\''`)}'`;
-  const escaped = text.replaceAll(/['\\]|[\p{C}\p{Zl}\p{Zp}]/gu, (sign) =>
+  const quoted = `'${text.replaceAll("'", `'\\''`)}'`;
+  if (!/\p{C}/u.test(text) && escapeForTerminal(quoted) === quoted) return quoted;
+  const escaped = text.replaceAll(/['\\]|[^ -~]|(?<= ) /gu, (sign) =>
     Array.from(Buffer.from(sign), (byte) => `\\x${byte.toString(16).padStart(2, '0')}`).join(''),
   );
   return `$'${escaped}'`;

@@ -31,11 +31,10 @@ export function replicaRows(context: Context, visits: readonly Visit[]): readonl
 }
 
 /** What a person who waits has to know: whom to call. */
-export function waitingText(context: Context, visits: readonly Visit[]): string {
+export function waitingLines(context: Context, visits: readonly Visit[]): readonly string[] {
   return visits
     .filter(isWaiting)
-    .map((visit) => `Waiting: ${replicaText(visit, 1)}; missing: ${peopleText(context, visit.missing)}`)
-    .join('\n');
+    .map((visit) => `Waiting: ${replicaText(visit, 1)}; missing: ${peopleText(context, visit.missing)}`);
 }
 
 export function peopleText(context: Context, ids: readonly string[]): string {

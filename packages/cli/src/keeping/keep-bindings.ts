@@ -6,7 +6,6 @@ import { sentenceOf } from '../after-success.ts';
 import { registerByBinding } from '../bindings.ts';
 import type { Connected } from '../connect.ts';
 import type { Context } from '../context.ts';
-import { escapeForTerminal } from '../escape-for-terminal.ts';
 import { formatTime } from '../time-text.ts';
 import { BindingKeeper, type KeeperEvent } from './binding-keeper.ts';
 import { listOf, looseOf } from './check-agent.ts';
@@ -97,7 +96,7 @@ function say(
   const at = context.now();
   const name = `${namespace}/${binding}`;
   if (context.output.isJson) context.output.result({ at, binding: name, ...facts }, []);
-  else context.output.text(`${escapeForTerminal(`${formatTime(at)}  ${name}  ${text}`)}\n`);
+  else context.output.fields([formatTime(at), name, text]);
 }
 
 /**

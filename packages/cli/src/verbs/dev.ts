@@ -51,7 +51,7 @@ export const verb = defineVerb({
     // A terminal that closes ends it, as Ctrl-C does.
     end.defer(() => server.close());
     await introducePeople(context, folder, server);
-    context.output.note(textFor(server));
+    context.output.note(textFor(server).split('\n'));
     await server.closed;
   },
 });

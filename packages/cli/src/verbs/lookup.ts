@@ -64,7 +64,7 @@ const standings: Readonly<Record<ReaderProof['standing'], string>> = {
   verified: "proved by the reader's signature",
   invalid: 'NOT proved: the signature of the reader is not valid',
   unchecked: 'not checked: the key of the reader is not known any more',
-  mtls: 'by mTLS: only the word of the service',
+  mtls: 'not signed (client certificate or signed-in connection): only the word of the service',
 };
 
 /** Who opened or acknowledged a wrap, as far as it is proved: by the key that the reader's request names. */

@@ -56,14 +56,13 @@ function endSoon(): void {
 
 /** Who the server is, for the person who started it. Standard error: the log has its own place. */
 function introduce(context: Context, server: RunningServer, trustDomain: string): void {
-  const rows = [
+  context.output.noteRows([
     ['address', server.origin],
     ['health', server.healthOrigin ?? 'off'],
     ['trust domain', trustDomain],
     ['fingerprint', server.fingerprint ?? 'none before "letterlock init"'],
     ['boot', server.bootFingerprint],
-  ];
-  context.output.note(rows.map(([label, text]) => `${label!.padEnd(12)}  ${text}`).join('\n'));
+  ]);
 }
 
 /** Names of all variables that a server reads: they may be set where others of our programs run. */

@@ -127,7 +127,11 @@ async function acceptImages(
   if (images.every((image) => before.includes(image))) return before;
   const isAccepted = await confirm(
     context.terminal,
-    `The server runs these images, and they are not all pinned:\n${images.map((image) => `  ${image}\n`).join('')}Compare them with the release.`,
+    [
+      'The server runs these images, and they are not all pinned:',
+      ...images.map((image) => `  ${image}`),
+      'Compare them with the release.',
+    ],
     'give the digests of the release with --image',
   );
   if (isAccepted) return images;

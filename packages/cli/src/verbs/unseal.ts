@@ -10,7 +10,7 @@ import type { Result, Row } from '../output.ts';
 import { readService } from '../service.ts';
 import type { ClusterPin } from '../state/known-servers.ts';
 import { formatTime } from '../time-text.ts';
-import { peopleText, replicaRows, shareRows, waitingText } from '../unseal-report.ts';
+import { peopleText, replicaRows, shareRows, waitingLines } from '../unseal-report.ts';
 import { placesOf, rememberWaiting, requireTranscripts, visit, type Visit, type Visitor } from '../unseal-visit.ts';
 import { defineVerb } from '../verb.ts';
 
@@ -110,9 +110,9 @@ async function waitForOthers(context: Context, visitor: Visitor, visits: readonl
   let latest = visits;
   let told = '';
   while (latest.some(({ state }) => state === 'sealed') && !patience.aborted) {
-    const text = waitingText(context, latest);
-    if (text !== told) context.output.note(text);
-    told = text;
+    const lines = waitingLines(context, latest);
+    if (lines.join() !== told) context.output.note(lines);
+    told = lines.join();
     await pause(pollMilliseconds, undefined, { signal: context.signal });
     latest = await visitAll(context, visitor, false);
     const found = latest;

@@ -20,6 +20,10 @@ function written(facts: object): string {
 }
 
 describe('createLog()', () => {
+  test("escapes line separators and terminal controls in other people's text", () => {
+    expect(written({ pod: 'a\n\u0085\u009b2J' })).toContain(String.raw`"pod":"a\n\u0085\u009b2J"`);
+  });
+
   test.each([
     { name: 'a proof', facts: { proof: marker } },
     { name: 'an inner token', facts: { request: { token: marker } } },

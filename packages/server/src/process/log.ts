@@ -2,6 +2,7 @@
  * The log: constant sentences with facts as fields, one JSON object a line. It holds no header, body or key, and no text of an error that could quote one.
  * @module
  */
+import { escapeJson } from '@letterlock/protocol';
 import { pino, type DestinationStream, type Logger } from 'pino';
 import type { Config } from '../config/config.ts';
 import { StandardOutput } from '../audit/standard-output.ts';
@@ -32,6 +33,7 @@ export function createLog(
       base: null,
       timestamp: pino.stdTimeFunctions.isoTime,
       formatters: { level: (label) => ({ level: label }) },
+      hooks: { streamWrite: escapeJson },
       serializers: { error: describeError },
       redact: { paths: redactedNames.flatMap((name) => [name, `*.${name}`]), censor: '[redacted]' },
     },

@@ -1,0 +1,13 @@
+/** Makes JSON safe to show in a terminal or a log viewer without changing its value. @module */
+
+/** JSON.stringify leaves these as they are: C1 controls, direction overrides, and Unicode line separators. */
+const unsafe = /(?!\n)[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/gu;
+
+/** Rewrites control and format characters in compact JSON as `\uXXXX`. The line feed that ends a line stays. */
+export function escapeJson(json: string): string {
+  return json.replaceAll(unsafe, (character) =>
+    Array.from({ length: character.length }, (_, unit) => character.charCodeAt(unit))
+      .map((code) => `\\u${code.toString(16).padStart(4, '0')}`)
+      .join(''),
+  );
+}
