@@ -6,6 +6,12 @@
 import base from './jest.config.js';
 
 /** @type {import('jest').Config} */
-const config = { ...base, roots: ['<rootDir>/e2e/package'], maxWorkers: 1, testTimeout: 600_000 };
+const config = {
+  ...base,
+  roots: ['<rootDir>/e2e/package'],
+  globalSetup: '<rootDir>/tools/jest/prepare-package-run.js',
+  maxWorkers: 1,
+  testTimeout: 600_000,
+};
 
 export default config;
