@@ -57,8 +57,11 @@ package: setup ## Build what people install into dist/package: npm packages and 
 faults: program ## Kill, stop and cut etcd and replicas under load, and judge the history (needs Go); ARGUMENTS='--seed 2'
 	@e2e/faults/run.sh $(ARGUMENTS)
 
-e2e: program ## Run the stories on a real Kubernetes: of KUBECONFIG, or one that it boots (root on Linux, Go; STORY=, ROW=, WITHOUT=protection)
+e2e: program ## Run all stories on real Kubernetes: the cluster of KUBECONFIG, or clusters that it boots (root on Linux, Go; STORY=, ROW=, WITHOUT=protection)
 	@e2e/run.sh
+
+e2e-ci: program ## Run the stories that CI runs, and name the others
+	@e2e/run.sh --ci
 
 mutants: setup ## Change the deciding files in one place at a time; tests must notice (ONLY=packages/core/src/proof/second-factor.ts)
 	@node tools/mutants/main.ts $(ONLY)
@@ -104,5 +107,5 @@ test-interop: program
 test-fuzz: program
 	@e2e/fuzz/run.sh
 
-.PHONY: help setup program build check test test-all demo demo-kubernetes image e2e bench bench-core bench-agent bench-kubernetes bench-peers faults mutants wycheproof \
+.PHONY: help setup program build check test test-all demo demo-kubernetes image e2e e2e-ci bench bench-core bench-agent bench-kubernetes bench-peers faults mutants wycheproof \
 	golden generate check-format check-lint check-types check-unused check-generated test-quick test-unit test-interop test-fuzz package test-package

@@ -1,13 +1,13 @@
 /** The chart with everything real, a binding, honest pods, and two pods in which the test stands in for the agent. @module */
-import { installSteps } from '../run/install-steps.ts';
 import { namespaceObject } from '../run/installation.ts';
+import { sharedInstallSteps } from '../run/shared-installation.ts';
 import type { Step } from '../run/story.ts';
 import { account, bindingObject, everyPodHas, readers, writerPod } from '../run/workloads.ts';
-import { ci, serviceNamespace, shop, writes } from './names.ts';
+import { ci, shop, writes } from './names.ts';
 import { heldUpPod, untilAgentRuns } from './places.ts';
 
 export const steps: readonly Step[] = [
-  ...installSteps(serviceNamespace),
+  ...sharedInstallSteps,
   {
     title: 'there are a binding, its trust, and accounts that it does not list',
     async run(world) {

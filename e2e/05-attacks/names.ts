@@ -1,7 +1,8 @@
 /** Where the service of this story is, who may write, and whose writes are counted. @module */
 import { CountedWrites } from '../run/counted-writes.ts';
+import { sharedNamespace } from '../run/shared-installation.ts';
 
-export const serviceNamespace = 'letterlock-attacks';
+export const serviceNamespace = sharedNamespace;
 /** Its pods receive. */
 export const shop = 'letterlock-attacks-shop';
 /** Its pods write. */

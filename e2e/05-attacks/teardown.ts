@@ -1,8 +1,10 @@
 /** Removes what this story made. @module */
-import { uninstallService } from '../run/installation.ts';
+import { deleteNamespaces } from '../run/installation.ts';
 import type { World } from '../run/world.ts';
-import { ci, serviceNamespace, shop } from './names.ts';
+import { ci, shop } from './names.ts';
+
+export { removeSharedInstallation as sharedTeardown } from '../run/shared-installation.ts';
 
 export function teardown(world: World): void {
-  uninstallService(world, serviceNamespace, shop, ci);
+  deleteNamespaces(world, shop, ci);
 }

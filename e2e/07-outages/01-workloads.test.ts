@@ -1,10 +1,10 @@
 /** Every kind of workload reads, by names that two namespaces share; neither namespace reaches the other's. @module */
-import { installSteps } from '../run/install-steps.ts';
 import { namespaceObject } from '../run/installation.ts';
+import { sharedInstallSteps } from '../run/shared-installation.ts';
 import type { Step } from '../run/story.ts';
 import type { World } from '../run/world.ts';
 import { demandWrite, everyPodHas, readers, readingJob, runningPods, write } from '../run/workloads.ts';
-import { applicationObjects, ci, noteServer, other, service, shop, writeOf, writerPods } from './outages.ts';
+import { applicationObjects, ci, noteServer, other, shop, writeOf, writerPods } from './outages.ts';
 
 /** A binding of the other namespace with one member more, as its editor would try to apply it. */
 function tryBinding(world: World, workload: object): string {
@@ -20,7 +20,7 @@ function tryBinding(world: World, workload: object): string {
 }
 
 export const steps: readonly Step[] = [
-  ...installSteps(service),
+  ...sharedInstallSteps,
   {
     title: 'two namespaces get bindings and ServiceAccounts of the same names',
     async run(world) {

@@ -1,8 +1,9 @@
 /** What this story has: the service, two applications that know nothing of each other and use the same names, and their writers. @module */
+import { sharedNamespace } from '../run/shared-installation.ts';
 import type { World } from '../run/world.ts';
 import { account, bindingObject, writerPod, type Write } from '../run/workloads.ts';
 
-export const service = 'letterlock-outages';
+export const service = sharedNamespace;
 export const ci = 'letterlock-outages-ci';
 export const shop = 'letterlock-outages-shop';
 export const other = 'letterlock-outages-other';

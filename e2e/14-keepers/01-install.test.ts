@@ -1,13 +1,13 @@
 /** The chart, and a tenant who has keepers of its own. @module */
-import { installSteps } from '../run/install-steps.ts';
 import { namespaceObject } from '../run/installation.ts';
 import { scaleKeeper, startKeeper } from '../run/keepers.ts';
+import { sharedInstallSteps } from '../run/shared-installation.ts';
 import type { Step } from '../run/story.ts';
 import { account } from '../run/workloads.ts';
-import { keepers, keeping, keptBinding, serviceNamespace, shop } from './tenant.ts';
+import { keepers, keeping, keptBinding, shop } from './tenant.ts';
 
 export const steps: readonly Step[] = [
-  ...installSteps(serviceNamespace),
+  ...sharedInstallSteps,
   {
     title: 'a binding names two keepers, who run in namespaces of their own',
     seconds: 180,

@@ -1,10 +1,12 @@
 /** Removes what this story made. @module */
-import { uninstallService } from '../run/installation.ts';
+import { deleteNamespaces } from '../run/installation.ts';
 import type { World } from '../run/world.ts';
 import { removeChanger } from './changed-pod.ts';
-import { keepers, serviceNamespace, shop } from './tenant.ts';
+import { keepers, shop } from './tenant.ts';
+
+export { removeSharedInstallation as sharedTeardown } from '../run/shared-installation.ts';
 
 export function teardown(world: World): void {
   removeChanger(world);
-  uninstallService(world, serviceNamespace, shop, ...keepers);
+  deleteNamespaces(world, shop, ...keepers);
 }

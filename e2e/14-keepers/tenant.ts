@@ -1,9 +1,10 @@
 /** A tenant whose pods hold the key of their secrets: two keepers pass it on, and a person outside writes. @module */
 import { asPerson, idOf, type Keeping } from '../run/keepers.ts';
+import { sharedNamespace } from '../run/shared-installation.ts';
 import { bindingObject, readers } from '../run/workloads.ts';
 import type { World } from '../run/world.ts';
 
-export const serviceNamespace = 'letterlock-kept';
+export const serviceNamespace = sharedNamespace;
 export const shop = 'letterlock-kept-shop';
 /** Also their namespaces. */
 export const keepers = ['letterlock-keeper-a', 'letterlock-keeper-b'] as const;

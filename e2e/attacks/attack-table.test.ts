@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, test } from '@jest/globals';
 import { attacks as guardAttacks } from '../02-guards/attacks.ts';
-import { findStories } from '../run/find-stories.ts';
+import { loadStories } from '../run/find-stories.ts';
 import { attacks } from './attack-table.ts';
 import { missingChecks } from './missing-checks.ts';
 
@@ -14,14 +14,12 @@ const ofGuard = /^02-guards\/02-attacks: /;
 let rows: readonly string[];
 
 beforeAll(async () => {
-  const found = await Promise.all(stories.map((name) => findStories(join(root, 'e2e'), name)));
-  rows = found
-    .flat()
-    .flatMap(({ name, files }) =>
-      files.flatMap((file) =>
-        file.steps.filter(({ isRow }) => isRow === true).map(({ title }) => `${name}/${file.name}: ${title}`),
-      ),
-    );
+  const found = await loadStories(join(root, 'e2e'), stories);
+  rows = found.flatMap(({ name, files }) =>
+    files.flatMap((file) =>
+      file.steps.filter(({ isRow }) => isRow === true).map(({ title }) => `${name}/${file.name}: ${title}`),
+    ),
+  );
 });
 
 describe.each(attacks)('$name', (attack) => {

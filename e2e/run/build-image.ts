@@ -20,6 +20,9 @@ export interface BuiltImage {
   readonly image: string;
 }
 
+/** Images that have already been built, by name. */
+export type BuiltImages = Readonly<Partial<Record<ImageName, BuiltImage>>>;
+
 const root = join(import.meta.dirname, '../..');
 const appImage = 'localhost/letterlock-e2e-app:1';
 /** As the chart names the published one by default, of the same version: an installation finds it without being told. */
@@ -41,9 +44,17 @@ export function imageVariable(name: ImageName): string {
   return `LETTERLOCK_IMAGE_${name.toUpperCase().replaceAll('-', '_')}`;
 }
 
-/** Makes it. */
+const builtInThisProcess: Partial<Record<ImageName, BuiltImage>> = {};
+
+/** Builds the image, unless this process has already built it. */
 export async function buildImage(name: ImageName): Promise<BuiltImage> {
-  return makers[name]();
+  return (builtInThisProcess[name] ??= await makers[name]());
+}
+
+/** Builds every image that a story can ask for. */
+export async function buildAllImages(): Promise<BuiltImages> {
+  for (const name of imageNames) await buildImage(name);
+  return builtInThisProcess;
 }
 
 function buildProductImage(name: 'server' | 'agent'): BuiltImage {
@@ -64,7 +75,7 @@ export function digestIn(file: string): string {
 
 /** What the program's image is made of, and one file more. */
 async function buildSuccessor(program: 'server' | 'agent', name: 'successor' | 'agent-successor'): Promise<BuiltImage> {
-  const { image: present } = buildProductImage(program);
+  const { image: present } = await buildImage(program);
   const folder = join(root, 'dist/image');
   const context = join(folder, name);
   rmSync(context, { recursive: true, force: true });

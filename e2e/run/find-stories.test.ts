@@ -13,8 +13,8 @@ function importWithoutJest(script: string): { readonly stdout: string; readonly 
 describe('without Jest', () => {
   test('every story can be imported', () => {
     const { stdout, stderr } = importWithoutJest(`
-      const { findStories } = await import('./e2e/run/find-stories.ts');
-      console.log((await findStories(process.cwd() + '/e2e')).map(({ name }) => name).join());
+      const { listStories, loadStories } = await import('./e2e/run/find-stories.ts');
+      console.log((await loadStories(process.cwd() + '/e2e', listStories('e2e'))).map(({ name }) => name).join());
     `);
 
     expect(stderr).toBe('');

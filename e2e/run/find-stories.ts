@@ -1,22 +1,30 @@
-/** Finds the stories: folders beside this one with files named `NN-….test.ts`, and perhaps a `teardown.ts`. @module */
+/** Finds and loads stories. A story is a folder with files named `NN-….test.ts`, and usually a `teardown.ts`. @module */
 import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Step, Story, StoryFile } from './story.ts';
 
 const numbered = /^(\d\d-.+)\.test\.ts$/;
 
-/** Stories whose name contains the text, in order. @throws Error if a file has no steps */
-export async function findStories(root: string, text = ''): Promise<Story[]> {
-  const names = readdirSync(root, { withFileTypes: true })
-    .filter((entry) => entry.isDirectory() && entry.name.includes(text))
+/** Lists the names of all stories in the folder, in alphabetical order. */
+export function listStories(root: string): string[] {
+  return readdirSync(root, { withFileTypes: true })
+    .filter((entry) => entry.isDirectory())
     .map((entry) => entry.name)
-    .filter((name) => readdirSync(join(root, name)).some((file) => numbered.test(file)));
+    .filter((name) => readdirSync(join(root, name)).some((file) => numbered.test(file)))
+    .toSorted();
+}
+
+/**
+ * Loads the named stories, in the given order.
+ * @throws Error if one of their numbered files exports no steps.
+ */
+export async function loadStories(root: string, names: readonly string[]): Promise<Story[]> {
   const stories: Story[] = [];
-  for (const name of names.toSorted()) stories.push(await readStory(join(root, name), name));
+  for (const name of names) stories.push(await loadStory(join(root, name), name));
   return stories;
 }
 
-async function readStory(folder: string, name: string): Promise<Story> {
+async function loadStory(folder: string, name: string): Promise<Story> {
   const files: StoryFile[] = [];
   for (const file of readdirSync(folder).toSorted()) {
     const short = numbered.exec(file)?.[1];
@@ -26,6 +34,6 @@ async function readStory(folder: string, name: string): Promise<Story> {
     files.push({ name: short, steps });
   }
   const last = join(folder, 'teardown.ts');
-  const module = existsSync(last) ? ((await import(last)) as Partial<Pick<Story, 'teardown'>>) : {};
-  return { name, files, teardown: module.teardown ?? (() => undefined) };
+  const teardowns = existsSync(last) ? ((await import(last)) as Partial<Story>) : {};
+  return { name, files, teardown: teardowns.teardown ?? (() => undefined), sharedTeardown: teardowns.sharedTeardown };
 }

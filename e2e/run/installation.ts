@@ -57,8 +57,12 @@ export function uninstallService(world: World, namespace: string, ...others: rea
   // Their pods end while Helm waits for its own.
   if (others.length > 0) world.kubectl(`delete namespace ${others.join(' ')} --ignore-not-found --wait=false`);
   helmUninstall(world, namespace);
-  const all = [...others, namespace].join(' ');
-  world.kubectl(`delete namespace ${all} --ignore-not-found --timeout=90s`, { seconds: 100 });
+  deleteNamespaces(world, ...others, namespace);
+}
+
+/** Deletes the namespaces and waits until they are gone. */
+export function deleteNamespaces(world: World, ...namespaces: readonly string[]): void {
+  world.kubectl(`delete namespace ${namespaces.join(' ')} --ignore-not-found --timeout=90s`, { seconds: 100 });
 }
 
 export function helmUninstall(world: World, namespace: string): void {

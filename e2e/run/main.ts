@@ -1,47 +1,40 @@
 /**
- * `make e2e`: runs the stories on the cluster of KUBECONFIG, or boots one for them and ends it. STORY and ROW choose; LETTERLOCK_CLUSTER names a cluster of
- * ours that is kept; from UNTIL on, in seconds since 1970, no story begins.
+ * Runs the stories for `make e2e`, or with `--ci` the fixed subset for `make e2e-ci`.
+ *
+ * By default, each lane gets its own cluster. All stories run on one cluster if KUBECONFIG or LETTERLOCK_CLUSTER names
+ * it, or if STORY or ROW chooses among them.
  * @module
  */
-import { join } from 'node:path';
-import { diagnose } from './diagnose.ts';
-import { findStories } from './find-stories.ts';
+import { parseArgs } from 'node:util';
+import { selectLanes, storiesOutsideCi } from './lanes.ts';
 import { withWorld } from './open-world.ts';
-import { closingLineOf, runStories, type Tally } from './run-stories.ts';
-import type { World } from './world.ts';
+import { runLanes } from './run-lanes.ts';
+import { runOnCluster } from './run-on-cluster.ts';
+import { closingLineOf, type Tally } from './run-stories.ts';
 
-const {
-  KUBECONFIG: givenKubeconfig,
-  LETTERLOCK_CLUSTER: keptName,
-  STORY: storyText,
-  ROW: row,
-  UNTIL: until,
-} = process.env as Readonly<Record<string, string | undefined>>;
+/** Reads a variable. An empty one counts as unset. */
+const readVariable = (name: string): string | undefined => process.env[name] || undefined;
 
 function print(line: string): void {
   process.stdout.write(`${line}\n`);
 }
 
-async function run(world: World): Promise<Tally> {
-  const stories = await findStories(join(import.meta.dirname, '..'), storyText || '');
-  const begin = (of: World): void => of.emptyFolder();
-  return runStories(stories, {
-    world,
-    print,
-    begin,
-    diagnose,
-    now: Date.now,
-    ...(row ? { row } : {}),
-    ...(until ? { until: Number(until) * 1000 } : {}),
-  });
+async function run(leftOut: readonly string[]): Promise<Tally> {
+  const choices = ['KUBECONFIG', 'LETTERLOCK_CLUSTER', 'STORY', 'ROW'].map(readVariable);
+  const [kubeconfig, keptName, storyText = '', row] = choices;
+  const lanes = selectLanes((story) => story.includes(storyText) && !leftOut.includes(story));
+  if (choices.every((choice) => choice === undefined)) return runLanes(lanes, print);
+  const names = lanes.flatMap(({ stories }) => stories);
+  return withWorld({ kubeconfig, keptName, print }, (world) => runOnCluster(world, names, row));
 }
 
+const { values } = parseArgs({ options: { ci: { type: 'boolean', default: false } } });
 let tally: Tally = { passed: 0, failed: 1, skipped: 0 };
 try {
-  // An empty variable is none.
-  tally = await withWorld({ kubeconfig: givenKubeconfig || undefined, keptName: keptName || undefined, print }, run);
+  tally = await run(values.ci ? storiesOutsideCi : []);
 } catch (error) {
   print(`not ok 1 - ${(error as Error).message}`);
 }
+if (values.ci) print(`These stories run only in "make e2e": ${storiesOutsideCi.join(', ')}`);
 print(closingLineOf(tally));
 process.exitCode = tally.failed === 0 ? 0 : 1;

@@ -17,19 +17,21 @@ export async function withWorld<T>(options: WorldOptions, run: (world: World) =>
   const { kubeconfig, keptName, print } = options;
   if (kubeconfig !== undefined) return use(new World({ kubeconfig, print }), run);
   const name = keptName ?? `e2e-${process.pid}`;
-  const end = async (): Promise<void> => {
-    if (keptName === undefined) await endCluster(name);
-  };
-  for (const signal of ['SIGINT', 'SIGTERM'] as const)
-    process.once(signal, () => {
-      void end().finally(() => process.exit(130));
-    });
+  endClustersOnInterrupt(keptName === undefined ? [name] : []);
   try {
     const cluster = await bootCluster({ name });
     return await use(new World({ kubeconfig: kubeconfigOf(cluster), cluster, print }), run);
   } finally {
-    await end();
+    if (keptName === undefined) await endCluster(name);
   }
+}
+
+/** Stops the named clusters and exits when the process receives SIGINT or SIGTERM. */
+export function endClustersOnInterrupt(names: readonly string[]): void {
+  for (const signal of ['SIGINT', 'SIGTERM'] as const)
+    process.once(signal, () => {
+      void Promise.allSettled(names.map((name) => endCluster(name))).finally(() => process.exit(130));
+    });
 }
 
 async function use<T>(world: World, run: (world: World) => Promise<T>): Promise<T> {

@@ -2,8 +2,8 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, test } from '@jest/globals';
-import { findStories } from './find-stories.ts';
-import { closingLineOf, runStories } from './run-stories.ts';
+import { listStories, loadStories } from './find-stories.ts';
+import { addTallies, closingLineOf, runStories } from './run-stories.ts';
 
 const fine = (title: string) => ({ title, run: () => undefined });
 const broken = (title: string) => ({
@@ -84,24 +84,43 @@ describe('runStories()', () => {
     expect(begun).toBe(2);
   });
 
-  test('begins no story when its time is over, but ends the one that runs', async () => {
-    const lines: string[] = [];
-    let now = 0;
-    const slow = { title: 'slow', run: () => void (now += 10) };
-    const [first] = story(slow, fine('next'));
-    const options = { world: undefined, print: (line: string) => lines.push(line), now: () => now, until: 10 };
-    expect(await runStories([first!, { ...first!, name: '02-y' }], options)).toEqual({
-      passed: 3,
-      failed: 0,
-      skipped: 1,
-    });
-    expect(lines.at(-1)).toBe('skipped 4 - 02-y: it is too late to begin; run it by itself');
+  const sharedTeardown = () => undefined;
+  const sharing = (name: string, step: TestStep = fine('one')) => ({ ...story(step)[0]!, name, sharedTeardown });
+  const alone = (name: string) => ({ ...story(fine('one'))[0]!, name });
+
+  test.each([
+    { when: 'only after the last of the stories that share it', stories: [sharing('a'), sharing('b')], after: ['b'] },
+    {
+      when: 'before a story that does not share it',
+      stories: [sharing('a'), alone('b'), sharing('c')],
+      after: ['a', 'c'],
+    },
+    { when: 'after a story that failed', stories: [sharing('a', broken('one')), sharing('b')], after: ['a', 'b'] },
+    {
+      when: 'when ROW leaves out the next story',
+      stories: [sharing('a', { ...fine('the row'), isRow: true }), sharing('b')],
+      row: 'the row',
+      after: ['a'],
+    },
+  ])('removes a shared installation $when', async ({ stories, row, after }) => {
+    const { lines } = await run(stories, row);
+    expect(lines.flatMap((line) => /^ok \d+ - (\w)\/shared teardown/.exec(line)?.[1] ?? [])).toEqual(after);
   });
 
   test('fails a teardown that fails', async () => {
     const [only] = story(fine('one'));
     const { tally } = await run([{ ...only!, teardown: broken('').run }]);
     expect(tally).toEqual({ passed: 1, failed: 1, skipped: 0 });
+  });
+});
+
+describe('addTallies()', () => {
+  test('adds up each count', () => {
+    const tallies = [
+      { passed: 3, failed: 1, skipped: 0 },
+      { passed: 4, failed: 0, skipped: 2 },
+    ];
+    expect(addTallies(tallies)).toEqual({ passed: 7, failed: 1, skipped: 2 });
   });
 });
 
@@ -112,8 +131,8 @@ describe('closingLineOf()', () => {
   });
 });
 
-describe('findStories()', () => {
-  test('finds numbered files in order, and leaves out other folders', async () => {
+describe('listStories() and loadStories()', () => {
+  test('find numbered files in order, and leave out other folders', async () => {
     const root = mkdtempSync(join(tmpdir(), 'letterlock-stories-'));
     try {
       const write = (folder: string, file: string): void => {
@@ -126,7 +145,7 @@ describe('findStories()', () => {
       write('01-a', 'pods.ts');
       write('cluster', 'modules.test.ts');
 
-      const stories = await findStories(root);
+      const stories = await loadStories(root, listStories(root));
       expect(stories.map(({ name, files }) => [name, files.map((file) => file.name)])).toEqual([
         ['01-a', ['01-z', '02-y']],
         ['02-b', ['01-x']],

@@ -3,7 +3,7 @@
  * …: ` and why.
  * @module
  */
-import type { Step, Story, StoryFile } from './story.ts';
+import type { Step } from './story.ts';
 
 /** How a run ended. */
 export interface Tally {
@@ -16,26 +16,24 @@ export interface RunOptions<W> {
   readonly world: W;
   readonly print: (line: string) => void;
   /** Only rows whose title contains it; steps that are no rows run as always. */
-  readonly row?: string;
+  readonly row?: string | undefined;
   /** Makes the world as a story expects it, before each. Default nothing. */
   readonly begin?: (world: W) => void;
   /** Lines that help to find out why a step failed. Default none. */
   readonly diagnose?: (world: W) => readonly string[];
-  /** No story begins at or after this moment, in milliseconds as `now` counts them. Default all begin. */
-  readonly until?: number;
   /** Milliseconds. */
   readonly now: () => number;
 }
 
 const defaultSeconds = 60;
 
-type Runnable<W> = {
-  readonly [K in keyof Story]: K extends 'files'
-    ? readonly { readonly name: StoryFile['name']; readonly steps: readonly RunnableStep<W>[] }[]
-    : K extends 'teardown'
-      ? (world: W) => Promise<void> | void
-      : Story[K];
-};
+/** A `Story` for any kind of world, so that the runner can be tested without a cluster. */
+interface Runnable<W> {
+  readonly name: string;
+  readonly files: readonly { readonly name: string; readonly steps: readonly RunnableStep<W>[] }[];
+  readonly teardown: RunnableStep<W>['run'];
+  readonly sharedTeardown?: RunnableStep<W>['run'] | undefined;
+}
 type RunnableStep<W> = Omit<Step, 'run' | 'skipReason'> & {
   readonly run: (world: W) => Promise<void> | void;
   readonly skipReason?: (world: W) => string | undefined;
@@ -43,7 +41,7 @@ type RunnableStep<W> = Omit<Step, 'run' | 'skipReason'> & {
 
 /** Runs them. A step that is no row and fails ends its story: the next ones build on it. */
 export async function runStories<W>(stories: readonly Runnable<W>[], options: RunOptions<W>): Promise<Tally> {
-  const { world, print, row, now, until = Infinity } = options;
+  const { world, print, row, now } = options;
   let passed = 0;
   let failed = 0;
   let skipped = 0;
@@ -71,29 +69,37 @@ export async function runStories<W>(stories: readonly Runnable<W>[], options: Ru
   };
   const isChosen = ({ isRow, title }: RunnableStep<W>): boolean =>
     row === undefined || isRow !== true || title.includes(row);
-  for (const story of stories) {
-    const steps = story.files.flatMap(({ name, steps: each }) => each.filter(isChosen).map((step) => ({ name, step })));
-    // With ROW, a story without that row has nothing to say.
-    if (row !== undefined && !steps.some(({ step }) => step.isRow === true)) continue;
+  const chosen = stories
+    .map((story) => ({
+      story,
+      steps: story.files.flatMap(({ name, steps }) => steps.filter(isChosen).map((step) => ({ name, step }))),
+    }))
+    .filter(({ steps }) => row === undefined || steps.some(({ step }) => step.isRow === true));
+  for (const [index, { story, steps }] of chosen.entries()) {
     print(`# ${story.name}`);
-    if (now() >= until) {
-      skipped += 1;
-      print(`skipped ${passed + failed + skipped} - ${story.name}: it is too late to begin; run it by itself`);
-      continue;
-    }
     options.begin?.(world);
-    let isWhole = true;
+    const failedBefore = failed;
     for (const { name, step } of steps) {
-      isWhole = (await attempt(`${story.name}/${name}: ${step.title}`, step)) || step.isRow === true;
-      if (!isWhole) break;
+      const hasPassed = await attempt(`${story.name}/${name}: ${step.title}`, step);
+      if (!hasPassed && step.isRow !== true) break;
     }
     await attempt(`${story.name}/teardown`, { title: 'teardown', run: story.teardown, seconds: 120 });
+    // A story that failed may have damaged what it shares, so the next story starts from scratch.
+    const isHandedOver = failed === failedBefore && chosen[index + 1]?.story.sharedTeardown === story.sharedTeardown;
+    if (story.sharedTeardown !== undefined && !isHandedOver)
+      await attempt(`${story.name}/shared teardown`, { title: 'teardown', run: story.sharedTeardown, seconds: 120 });
   }
   if (passed + failed + skipped === 0) {
     failed += 1;
     print('not ok 1 - there is no story or row of that name');
   }
   return { passed, failed, skipped };
+}
+
+/** Adds up the tallies of several runs. */
+export function addTallies(tallies: readonly Tally[]): Tally {
+  const sum = (count: keyof Tally): number => tallies.reduce((total, tally) => total + tally[count], 0);
+  return { passed: sum('passed'), failed: sum('failed'), skipped: sum('skipped') };
 }
 
 /** The last line of a run, as `.ci/run` reads it. */

@@ -27,4 +27,9 @@ export interface Story {
   readonly files: readonly StoryFile[];
   /** Removes what the steps made, whatever became of them. */
   readonly teardown: (world: World) => Promise<void> | void;
+  /**
+   * Removes what this story shares with other stories, such as an installation. It runs after `teardown`, unless the
+   * story passed and the next story has the same function.
+   */
+  readonly sharedTeardown?: ((world: World) => Promise<void> | void) | undefined;
 }

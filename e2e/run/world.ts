@@ -12,7 +12,7 @@ import { isApiReady, waitUntil } from '../cluster/kubernetes.ts';
 import { runInside } from '../cluster/namespaces.ts';
 import { startDaemon, stopDaemon } from '../cluster/run-daemons.ts';
 import type { ToolOptions } from '../cluster/run-tool.ts';
-import { buildImage, digestIn, imageVariable, type ImageName } from './build-image.ts';
+import { buildImage, digestIn, imageVariable, type BuiltImages, type ImageName } from './build-image.ts';
 import { Nodes } from './nodes.ts';
 
 export interface CommandOptions {
@@ -43,15 +43,19 @@ export class World implements Disposable {
   readonly #kubeconfig: string;
   /** Absent: the cluster is somebody else's. */
   readonly #cluster: Cluster | undefined;
+  readonly #builtImages: BuiltImages;
   readonly #images = new Map<ImageName, { readonly image: string; readonly digest: string }>();
 
   constructor(facts: {
     readonly kubeconfig: string;
     readonly cluster?: Cluster;
+    /** Images that another process has built for this run. Others are built when a step asks for them. */
+    readonly builtImages?: BuiltImages;
     readonly print: (line: string) => void;
   }) {
     this.#kubeconfig = facts.kubeconfig;
     this.#cluster = facts.cluster;
+    this.#builtImages = facts.builtImages ?? {};
     this.print = facts.print;
   }
 
@@ -186,7 +190,7 @@ export class World implements Disposable {
     if (known !== undefined) return known;
     if (this.#cluster === undefined)
       throw new Error(`Cannot use the image of ${name}: ${variable} is not set, need one that the cluster can fetch`);
-    const built = await buildImage(name);
+    const built = this.#builtImages[name] ?? (await buildImage(name));
     importImage(this.#cluster, built.file);
     const image = { image: built.image, digest: digestIn(built.file) };
     this.#images.set(name, image);

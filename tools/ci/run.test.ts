@@ -14,7 +14,7 @@ interface Machine {
 function run(
   answers: Readonly<Record<string, string>>,
   { minutes = 0, hasNamespaces = true }: Machine = {},
-): { readonly lastLine: string; readonly skipped: number; readonly status: number | null } {
+) {
   using scratch = mkdtempDisposableSync(join(tmpdir(), 'letterlock-ci-'));
   const folder = scratch.path;
   mkdirSync(join(folder, '.ci'));
@@ -34,6 +34,7 @@ function run(
   return {
     lastLine: stdout.trimEnd().split('\n').at(-1) ?? '',
     skipped: Number(/^(\d+) skipped, for the reasons above$/m.exec(stdout)?.[1] ?? 0),
+    parts: [...stdout.matchAll(/^ +\d+ s {2}(.+)$/gm)].map(([, part]) => part),
     status,
   };
 }
@@ -43,7 +44,7 @@ describe('.ci/run', () => {
     ['parts without counts as one test each', {}, '6 passed, 0 failed'],
     [
       'the counts of a part',
-      { 'test-all': '7 passed, 0 failed\\n3 passed, 0 failed', e2e: '5 passed, 0 failed' },
+      { 'test-all': '7 passed, 0 failed\\n3 passed, 0 failed', 'e2e-ci': '5 passed, 0 failed' },
       '19 passed, 0 failed',
     ],
     ['skipped tests', { 'test-all': '7 passed, 0 failed, 2 skipped' }, '12 passed, 0 failed', 2],
@@ -55,15 +56,21 @@ describe('.ci/run', () => {
     ['failed tests of a part that ends well', { 'test-all': '1 passed, 1 failed' }, '6 passed, 1 failed'],
     ['no line that only looks like a count', { 'test-all': 'Tests: 7 passed, 7 total' }, '6 passed, 0 failed'],
   ])('counts %s', (_, answers, lastLine, skipped = 0) => {
-    expect(run(answers)).toEqual({ lastLine, skipped, status: lastLine.endsWith(' 0 failed') ? 0 : 1 });
+    expect(run(answers)).toMatchObject({ lastLine, skipped, status: lastLine.endsWith(' 0 failed') ? 0 : 1 });
   });
 
-  test.each<Machine & { name: string; lastLine: string; skipped: number }>([
-    { name: 'nothing with time left', minutes: 59, lastLine: '6 passed, 0 failed', skipped: 0 },
-    { name: 'the stories when 60 minutes are over', minutes: 60, lastLine: '5 passed, 0 failed', skipped: 1 },
-    { name: 'all on Kubernetes when 80 minutes are over', minutes: 80, lastLine: '4 passed, 0 failed', skipped: 2 },
-    { name: 'all on Kubernetes without root', hasNamespaces: false, lastLine: '4 passed, 0 failed', skipped: 2 },
-  ])('skips $name', ({ lastLine, skipped, ...machine }) => {
-    expect(run({}, machine)).toEqual({ lastLine, skipped, status: 0 });
+  test.each([0, 60, 600])('runs the same parts when %i minutes have already passed', (minutes) => {
+    expect(run({}, { minutes }).parts).toEqual([
+      'make setup',
+      'make --keep-going test-all',
+      'make wycheproof',
+      'make demo',
+      'make e2e-ci',
+      'make demo-kubernetes',
+    ]);
+  });
+
+  test('skips the parts on Kubernetes on a machine that cannot boot a cluster', () => {
+    expect(run({}, { hasNamespaces: false })).toMatchObject({ lastLine: '4 passed, 0 failed', skipped: 2, status: 0 });
   });
 });

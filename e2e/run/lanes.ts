@@ -1,0 +1,52 @@
+/**
+ * Says which stories run on which cluster, and which of them CI runs.
+ *
+ * A cluster holds one installation of Letterlock, and stories spend most of their time waiting for it. Several clusters
+ * therefore run side by side. A lane is one of these clusters with the stories that run on it, one after the other.
+ * @module
+ */
+
+export interface Lane {
+  readonly name: string;
+  /** One node is enough unless a story breaks nodes or spreads replicas, and an idle node costs CPU time. */
+  readonly nodeCount: number;
+  /** The names of the stories' folders, in the order in which they run. */
+  readonly stories: readonly string[];
+}
+
+/**
+ * Every story is in exactly one lane. Keep the lanes about equally long, and follow two rules:
+ * - Stories that share an installation must be neighbours, or each of them installs it again.
+ * - Stories that run pages of the guide must be in the same lane, because the pages forward fixed local ports.
+ */
+export const lanes: readonly Lane[] = [
+  { name: 'replicas', nodeCount: 3, stories: ['01-boot', '04-durable', '10-guides', '04-external', '12-nodes'] },
+  {
+    name: 'delivery',
+    nodeCount: 1,
+    stories: ['03-deliver', '05-attacks', '14-keepers', '07-outages', '11-neighbours'],
+  },
+  {
+    name: 'lifecycle',
+    nodeCount: 1,
+    stories: ['02-bindings', '02-guards', '08-lifecycle', '09-attestation', '06-lifetimes', '13-restarts'],
+  },
+];
+
+/** The stories that do not fit into CI's 45 minutes. Only `make e2e` runs them; CI runs all others. */
+export const storiesOutsideCi: readonly string[] = [
+  '01-boot',
+  '04-external',
+  '06-lifetimes',
+  '07-outages',
+  '11-neighbours',
+  '12-nodes',
+  '13-restarts',
+];
+
+/** Returns the lanes with only the chosen stories, and leaves out lanes that become empty. */
+export function selectLanes(isChosen: (story: string) => boolean): readonly Lane[] {
+  return lanes
+    .map((lane) => ({ ...lane, stories: lane.stories.filter(isChosen) }))
+    .filter(({ stories }) => stories.length > 0);
+}
