@@ -1,5 +1,6 @@
 /** The verbs as commander's commands, with their help; and as data, for the reference documentation and the tests that hold every verb to its form. @module */
-import { Command, Option } from 'commander';
+import { Command, Option, type ParseOptionsResult } from 'commander';
+import { readListOptions, repeatGlobalListOptions } from './list-options.ts';
 import { verbTable, wordsAfter, type VerbEntry } from './verb-table.ts';
 import type { Examples, OptionSpecs, Verb } from './verb.ts';
 import { version } from './version.ts';
@@ -25,11 +26,20 @@ export const programExamples: Examples = {
 /** Not variadic: what follows the value is the verb's. */
 const repeatable: ReadonlySet<string> = new Set(['address', 'dial']);
 
+const collect = (value: string, before: readonly string[] | undefined): readonly string[] => [...(before ?? []), value];
+
+/** The root command, which parses the global options wherever they appear. */
+class Program extends Command {
+  override parseOptions(words: string[]): ParseOptionsResult {
+    return super.parseOptions(repeatGlobalListOptions(words));
+  }
+}
+
 export type RunVerb = (verb: Verb, command: Command) => Promise<void>;
 
 /** Builds the program; verbs whose words all occur in `words` are loaded, the others are known by name and summary. */
 export async function buildProgram(words: ReadonlySet<string>, run: RunVerb): Promise<Command> {
-  const program = new Command('letterlock')
+  const program = new Program('letterlock')
     .description('Letterlock gives pods their secrets as files, and people one-time secrets for each other.')
     .version(version, '-V, --version', 'print the version')
     .helpOption('-h, --help', 'show help')
@@ -41,7 +51,7 @@ export async function buildProgram(words: ReadonlySet<string>, run: RunVerb): Pr
     const option = new Option(flags, help);
     const name = option.attributeName();
     if (name === 'output') option.choices(['table', 'json']);
-    if (repeatable.has(name)) option.argParser<readonly string[]>((value, before) => [...(before ?? []), value]);
+    if (repeatable.has(name)) option.argParser(collect);
     program.addOption(option);
   }
   const summaries = wordsAfter();
@@ -63,14 +73,23 @@ async function fill(command: Command, entry: VerbEntry, run: RunVerb): Promise<v
   const verb = await entry.load();
   if (verb.description !== undefined) command.description(`${entry.summary}.\n\n${verb.description}`);
   for (const [name, help] of Object.entries(verb.arguments ?? {})) command.argument(name, help);
-  for (const [flags, help] of Object.entries(verb.options ?? {})) command.option(flags, help);
+  for (const [flags, help] of Object.entries(verb.options ?? {})) {
+    const option = new Option(flags, help);
+    // Commander would keep only the last value, and the others would be dropped without a word.
+    if (verb.singleValued?.[option.long!] !== undefined) option.argParser(collect);
+    command.addOption(option);
+  }
   if (verb.details !== undefined) command.addHelpText('after', `\n${await verb.details()}`);
   command.addHelpText('after', examplesText(verb.examples));
   if (verb.isPassThrough === true) {
     command.parent?.enablePositionalOptions();
     command.allowUnknownOption().allowExcessArguments().passThroughOptions().usage('[settings]');
   }
-  command.action(() => run(verb, command));
+  const withLists: Verb = {
+    ...verb,
+    run: (context, input) => verb.run(context, { ...input, options: readListOptions(context, verb, input.options) }),
+  };
+  command.action(() => run(withLists, command));
 }
 
 function examplesText(examples: Examples): string {

@@ -97,7 +97,7 @@ export function checkName(name: string | undefined, option: string): void {
 }
 
 /** The value of an option that the verb cannot do without. @throws usage */
-export function required(value: string | undefined, option: string, what: string): string {
+export function required<T>(value: T | undefined, option: string, what: string): T {
   if (value === undefined) throw usage(`Cannot run: ${option} is missing`, `give ${what}`);
   return value;
 }

@@ -33,6 +33,11 @@ export interface Verb<O extends OptionSpecs = OptionSpecs> {
   /** Positional arguments as commander writes them, with their help: `<id>`, `[file]`. Default none. */
   readonly arguments?: Readonly<Record<string, string>>;
   readonly options?: O;
+  /**
+   * Options that name one recipient or grantee and refuse a second one, each with advice for the user. For every other
+   * option that is not a list, the last value wins.
+   */
+  readonly singleValued?: Readonly<Record<string, string>>;
   readonly examples: Examples;
   /** Further help, made only when this verb is named. Default none. */
   readonly details?: () => Promise<string>;

@@ -16,6 +16,7 @@ export const putGrant = defineVerb({
     '--path <path>': 'the path, which covers itself and what is below it',
     '--for <duration>': 'how long it lasts, such as 90d; default for ever',
   },
+  singleValued: { '--who': 'run the command once for each grantee' },
   examples: {
     'letterlock grant put --who alice --verbs wrap --path team-a --key admin.key': 'let alice wrap below team-a',
     'letterlock grant put --who ci --verbs wrap,destroy --path team-a/db --for 30d --key admin.key': 'for a month',
@@ -25,9 +26,7 @@ export const putGrant = defineVerb({
     const path = required(options.path, '--path', 'a path such as team-a/db');
     if (!isSecretPath(path))
       throw usage('Cannot grant: --path is not a path', 'it has 1 to 16 segments of a-z 0-9 . _ -');
-    const given = required(options.verbs?.join(), '--verbs', `some of ${verbs.join(', ')}`)
-      .split(',')
-      .map((word) => word.trim());
+    const given = required(options.verbs, '--verbs', `some of ${verbs.join(', ')}`);
     if (!given.every((word): word is Verb => verbs.some((known) => known === word))) {
       throw usage('Cannot grant: a verb is not known', `known are: ${verbs.join(', ')}`);
     }
@@ -56,6 +55,7 @@ export const deleteGrant = defineVerb({
     '--who <name>': 'an id, a pinned name, or a workload',
     '--path <path>': 'exactly the path of the grant',
   },
+  singleValued: { '--who': 'run the command once for each grantee' },
   examples: { 'letterlock grant delete --who alice --path team-a --key admin.key': 'take it back' },
   async run(context, { options }) {
     const who = resolveGrantee(context, required(options.who, '--who', 'an id, a pinned name or a workload'));
@@ -78,6 +78,7 @@ export const deleteGrant = defineVerb({
 
 export const listGrants = defineVerb({
   options: { '--who <name>': 'only those of an id, a pinned name, or a workload' },
+  singleValued: { '--who': 'run the command once for each grantee' },
   examples: {
     'letterlock grant list --key admin.key': 'list all',
     'letterlock grant list --who alice --key admin.key -o json': 'those of alice, for a script',
@@ -102,6 +103,7 @@ export const explainDecision = defineVerb({
     '--verb <verb>': verbs.join(', '),
     '--path <path>': 'the path',
   },
+  singleValued: { '--who': 'run the command once for each grantee' },
   examples: { 'letterlock explain --who alice --verb wrap --path team-a/db --key admin.key': 'may alice wrap there?' },
   async run(context, { options }) {
     const who = resolveGrantee(context, required(options.who, '--who', 'an id, a pinned name or a workload'));

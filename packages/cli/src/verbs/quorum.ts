@@ -1,6 +1,7 @@
 /** `letterlock quorum …`: what as many admins as unseal decide together. @module */
 import { isImageDigest, peerUnsealModes } from '@letterlock/protocol';
 import { usage } from '../exit-status.ts';
+import { splitList } from '../list-options.ts';
 import { decideTogether, quorumOptions } from '../operations.ts';
 import { defineVerb } from '../verb.ts';
 
@@ -17,7 +18,7 @@ export const setImages = defineVerb({
       'sign first; then bob runs it with the file that alice gives him',
   },
   async run(context, { arguments: digests, options }) {
-    const images = [...new Set(digests)].toSorted();
+    const images = [...new Set(splitList('the digests', digests))].toSorted();
     if (!images.every((digest) => isImageDigest(digest))) {
       throw usage('Cannot set images: one is not a digest', 'a digest is sha256: and 64 hexadecimal digits');
     }

@@ -35,6 +35,9 @@ export const verb = defineVerb({
     'The secret is encrypted here; the service never sees it. Prints the id that the recipient opens. ' +
     'A secret as an argument is refused: other users of this machine could see it.',
   options,
+  singleValued: {
+    '--to': 'a wrap has one recipient, so run the command once for each, or use "letterlock secret write"',
+  },
   examples: {
     'letterlock wrap --to bob --path team-a/db --file db.pem': 'wrap a file',
     'pass show db | letterlock wrap --to bob --path team-a/db --expires 2h --quiet':
