@@ -1,6 +1,7 @@
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { decodeSecretMap, SecretBytes } from '@letterlock/crypto';
 import type { LetterlockClient } from './client.ts';
+import { LetterlockError } from './errors.ts';
 import { createIdentity, type Identity } from './identity.ts';
 import { formatKeyFile, parseKeyFile } from './key-file.ts';
 import { encodeBindingSecret } from './seal-binding-secret.ts';
@@ -145,6 +146,65 @@ describe('an argument from JavaScript', () => {
   ])('refuses $name', async ({ call, error, says }) => {
     const refusal: unknown = await (async () => call())().catch((thrown: unknown) => thrown);
     expect(refusal).toMatchObject({ name: error, message: expect.stringContaining(says) });
+  });
+
+  test.each<{ name: string; call: () => Promise<unknown>; code: string; says: string }>([
+    {
+      name: 'the name of a reader',
+      call: () => client.writeSecret({ ...secret, to: [alice.id, 'bob'] }),
+      code: 'bad_request',
+      says: 'Cannot call writeSecret: to[1] is not valid, must be an identity id (43 characters of base64url) or a verified keyset, not a name',
+    },
+    { name: 'a malformed wrap id', call: () => client.open('a b'), code: 'bad_request', says: 'open: id is not valid' },
+    {
+      name: 'a malformed path',
+      call: () => client.readSecret('/a'),
+      code: 'bad_encoding',
+      says: ': path is not valid',
+    },
+  ])("rejects $name with the service's code for it", async ({ call, code, says }) => {
+    const error = await call().catch((thrown: unknown) => thrown);
+    expect(error).toBeInstanceOf(LetterlockError);
+    expect(error).toMatchObject({ code, outcome: 'not_sent', message: expect.stringContaining(says) });
+  });
+
+  const marker = 'hunter2';
+  const wrapWith = (more: object): Promise<unknown> => client.wrap({ ...secret, to: alice.id, ...more });
+  const stateWith = (more: object): Promise<unknown> => server.client(alice, more).state();
+  const operateWith = (more: object): Promise<unknown> =>
+    server.client(server.admin).operate('grant.put', { who: alice.id, path: 'a', verbs: ['read'], ...more });
+  test.each<readonly [name: string, call: () => unknown]>([
+    ['timeoutMilliseconds', () => client.state({ timeoutMilliseconds: Number.NaN })],
+    ['expiresInSeconds', () => wrapWith({ expiresInSeconds: 0 })],
+    ['windowSeconds', () => wrapWith({ windowSeconds: 1 })],
+    ['content', () => wrapWith({ content: marker.repeat(100_000) })],
+    ['evidence.jws', () => client.register({ evidence: { t: 'op', jws: marker } })],
+    ['args.who', () => operateWith({ who: marker })],
+    ['args.verbs[0]', () => operateWith({ verbs: [marker] })],
+    ['address', () => stateWith({ address: `https://me:${marker}@localhost` })],
+    ['trust.pinned', () => stateWith({ trust: { pinned: marker } })],
+    ['proxy', () => stateWith({ proxy: `socks5://me:${marker}@localhost` })],
+    ['maximumConnections', () => stateWith({ maximumConnections: 0 })],
+    ['attempts', () => stateWith({ attempts: 1.5 })],
+    ['attemptTimeoutMilliseconds', () => stateWith({ attemptTimeoutMilliseconds: -1 })],
+    ['pick', () => stateWith({ pick: () => 7 })],
+    ['now', () => stateWith({ now: () => marker })],
+    ['resolve', () => stateWith({ address: 'https://localhost', resolve: async () => marker })],
+    ['isSingleKey', () => createIdentity({ signingKind: 'Ed25519', isSingleKey: true })],
+    ['values', () => encodeBindingSecret({ secrets: [] }, 'db', new Map([[`${marker} `, 'x']]))],
+    ['lengthBytes', () => SecretBytes.random(-1)],
+    ['other', () => SecretBytes.random(1).equals(anything(marker))],
+    [
+      'signal',
+      async () => {
+        using opened = await client.open((await client.wrap({ ...secret, to: alice.id })).id);
+        await opened.acknowledge({ signal: anything(marker) });
+      },
+    ],
+  ])('is named, without its value, when %s turns out to be unusable', async (name, call) => {
+    const { message } = (await (async () => call())().catch((thrown: unknown) => thrown)) as Error;
+    expect(message.split(/[\s:]+/)).toContain(name);
+    expect(message).not.toContain(marker);
   });
 
   test('may have more than is asked for, and null where nothing is chosen', async () => {

@@ -5,12 +5,17 @@
  */
 import { types } from 'node:util';
 import { nearest } from '@letterlock/protocol';
+import { LetterlockError } from './errors.ts';
 import type { Kind } from './kinds.ts';
 
 /** The arguments of one function in their order. */
 export type Signature = Readonly<Record<string, Kind>>;
 
-/** @param call - as it is known to the caller, such as `wrap` @throws TypeError that names the argument, RangeError for a number that cannot be */
+/**
+ * Checks the arguments of one call. Every error names the argument.
+ * @param call - The name by which the caller knows the function, such as `wrap`.
+ * @throws TypeError for a wrong type, RangeError for a number out of range, or LetterlockError for a malformed value.
+ */
 export function checkArguments(call: string, signature: Signature, given: readonly unknown[]): void {
   let index = 0;
   for (const name in signature) check(call, name, signature[name]!, given[index++]);
@@ -23,7 +28,14 @@ function check(call: string, name: string, kind: Kind, value: unknown): void {
     const message = `Cannot call ${call}: ${name} is ${describe(value)}, must be ${kind.expected}`;
     throw typeof value === 'number' && kind.isNumeric === true ? new RangeError(message) : new TypeError(message);
   }
-  const { options } = kind;
+  const { form, items, options } = kind;
+  if (form !== undefined && !form.accepts(value as never)) {
+    const detail = `Cannot call ${call}: ${name} is not valid, must be ${kind.expected}`;
+    throw new LetterlockError(form.code, { detail, outcome: 'not_sent' });
+  }
+  if (items !== undefined) {
+    for (const [index, item] of (value as readonly unknown[]).entries()) check(call, `${name}[${index}]`, items, item);
+  }
   if (options === undefined) return;
   const members = value as Readonly<Record<string, unknown>>;
   for (const option in options) check(call, option, options[option]!, members[option]);

@@ -56,17 +56,34 @@ export function sessionOf(options: ClientOptions): Session {
   return new Session({
     endpoints,
     resolve: options.resolve ?? resolveHost,
-    pick: options.pick ?? ((count) => randomInt(count)),
+    pick: checkedPick(options.pick ?? ((count) => randomInt(count))),
     trust: new ServerTrust(options.trust, endpoints[0].address.origin),
     identity: options.identity,
-    now: options.now ?? (() => Math.floor(Date.now() / 1000)),
+    now: checkedClock(options.now ?? (() => Math.floor(Date.now() / 1000))),
     monotonic: () => performance.now(),
     onWarning: options.onWarning ?? (() => undefined),
     maximumConnections: positive('maximumConnections', options.maximumConnections ?? 4),
     attempts: positive('attempts', options.attempts ?? 3),
     attemptTimeoutMilliseconds: positive('attemptTimeoutMilliseconds', options.attemptTimeoutMilliseconds ?? 10_000),
-    retryDelayMilliseconds: options.retryDelayMilliseconds ?? 100,
+    retryDelayMilliseconds: Math.ceil(options.retryDelayMilliseconds ?? 100),
   });
+}
+
+function checkedPick(pick: (count: number) => number): (count: number) => number {
+  return (count) => {
+    const index = pick(count);
+    if (Number.isInteger(index) && index >= 0 && index < count) return index;
+    throw new RangeError('Cannot use pick: it must return a whole number from 0 that is less than its argument');
+  };
+}
+
+/** Rejects a clock that returns no number, because nothing would ever expire when compared with it. */
+function checkedClock(now: () => number): () => number {
+  return () => {
+    const seconds = now();
+    if (Number.isFinite(seconds)) return seconds;
+    throw new TypeError('Cannot use now: it must return the time in seconds since 1970');
+  };
 }
 
 function positive(name: string, value: number): number {

@@ -12,6 +12,7 @@ import {
   type SigningKey,
   type SigningKeyKind,
 } from '@letterlock/crypto';
+import { ProblemError } from '@letterlock/protocol';
 import { checkArguments } from './check-arguments.ts';
 import { functions } from './signatures.ts';
 
@@ -44,9 +45,14 @@ export interface IdentityOptions extends KeysetOptions {
   readonly isSingleKey?: boolean;
 }
 
-/** Makes an identity with fresh keys and its first keyset. @throws TypeError if a single key of this kind cannot do both. */
+/** Makes an identity with fresh keys and its first keyset. @throws 'bad_key' if a single key of this kind cannot do both. */
 export function createIdentity(options: IdentityOptions = {}): Identity {
   checkArguments('createIdentity', functions.createIdentity, [options]);
+  if (options.isSingleKey === true && options.signingKind === 'Ed25519') {
+    const detail =
+      'Cannot call createIdentity: isSingleKey needs a signingKind that can also decrypt: P-256, P-384 or RSA';
+    throw new ProblemError('bad_key', { reason: 'key_use', detail });
+  }
   const signingKey = generateSigningKey(options.signingKind);
   const openingKey =
     options.isSingleKey === true ? openingKeyOf(signingKey.keyObject) : generateOpeningKey(options.openingKind);

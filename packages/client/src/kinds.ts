@@ -1,7 +1,7 @@
 /** What an argument of the SDK may be, one kind for each sort of value. @module */
 import { types } from 'node:util';
 import { SecretBytes } from '@letterlock/crypto';
-import { operations } from '@letterlock/protocol';
+import * as protocol from '@letterlock/protocol';
 import { isContent } from './content-bytes.ts';
 
 export interface Kind {
@@ -15,6 +15,17 @@ export interface Kind {
   readonly isNumeric?: true;
   /** Members of an object, by name. */
   readonly options?: Readonly<Record<string, Kind>>;
+  /** The kind of each item of an array. */
+  readonly items?: Kind;
+  /** A further check of a value that has the right type. */
+  readonly form?: Form;
+}
+
+/** The form that the protocol requires of a value. */
+interface Form {
+  /** The code with which the service refuses a malformed value. Programs handle that code, so the SDK uses it too. */
+  readonly code: protocol.ProblemCode;
+  readonly accepts: (value: never) => boolean;
 }
 
 const isObject = (value: unknown): value is Readonly<Record<string, unknown>> =>
@@ -29,16 +40,42 @@ const has =
 
 const kind = (expected: string, accepts: Kind['accepts']): Kind => ({ expected, accepts });
 const numeric = (expected: string, accepts: Kind['accepts']): Kind => ({ expected, accepts, isNumeric: true });
-const arrayOf =
-  (accepts: Kind['accepts'], leastItems = 0): Kind['accepts'] =>
-  (value) =>
-    Array.isArray(value) && value.length >= leastItems && value.every(accepts);
+const arrayOf = (expected: string, items: Kind, minItems = 0): Kind => ({
+  expected,
+  accepts: (value) => Array.isArray(value) && value.length >= minItems,
+  items,
+});
+const withForm = (base: Kind, code: Form['code'], accepts: Form['accepts']): Kind => ({
+  ...base,
+  form: { code, accepts },
+});
+/** Creates the kind of a string that must have a certain form. */
+const formatted = (expected: string, code: Form['code'], accepts: (value: string) => boolean): Kind =>
+  withForm(kind(expected, isText), code, accepts);
+/** Creates a predicate from a function that throws for invalid values, such as a reader of the protocol. */
+const passes =
+  (read: (value: never, at: string) => unknown) =>
+  (value: unknown): boolean => {
+    try {
+      read(value as never, '');
+      return true;
+    } catch {
+      return false;
+    }
+  };
+const textUpTo = (maxBytes: number): Kind =>
+  formatted(
+    `well-formed text of at most ${maxBytes} bytes`,
+    'bad_encoding',
+    (value) => value.isWellFormed() && Buffer.byteLength(value) <= maxBytes,
+  );
+const oneOf = (allowed: readonly string[]): Kind =>
+  formatted(`one of ${allowed.join(', ')}`, 'bad_encoding', (value) => allowed.includes(value));
 
 export const optional = (one: Kind): Kind => ({ ...one, isOptional: true });
 export const nullable = (one: Kind): Kind => ({ ...one, isOptional: true, isNullable: true });
 
 export const text = kind('text', isText);
-export const texts = kind('an array of text', arrayOf(isText));
 export const flag = kind('true or false', (value) => typeof value === 'boolean');
 /** Whose range is judged where it is used, with its limits. */
 export const number = kind('a number', (value) => typeof value === 'number');
@@ -66,26 +103,160 @@ export const memory = kind(
   (value) => isObject(value) && isFunction(value['get']) && isFunction(value['set']),
 );
 export const object = kind('an object', isObject);
-export const list = kind('an array', (value) => Array.isArray(value));
+/** An object that is sent as it is. Its reader names any member that is wrong. */
+export const document = withForm(
+  kind('an object of strings, whole numbers, booleans, arrays and such objects', isObject),
+  'bad_encoding',
+  passes((value) => protocol.canonicalize(value)),
+);
 
-const isKeyset = has('id', 'sig', 'enc');
-const isReader = (value: unknown): boolean => isText(value) || isKeyset(value);
+const { limits } = protocol;
+const isHash = passes(protocol.hash);
+const isIdentifier = passes(protocol.identifier);
+const isOperation = passes(protocol.jws(limits.operationBytes));
+
+export const path = formatted(
+  `a path such as team-a/db (1 to ${limits.secretPathSegments} segments of a-z 0-9 . _ -, at most ${limits.secretPathBytes} bytes)`,
+  'bad_encoding',
+  protocol.isSecretPath,
+);
+export const identityId = formatted('an identity id (43 characters of base64url), not a name', 'bad_request', isHash);
+export const identityIds = arrayOf('an array of identity ids', identityId);
+export const wrapId = formatted('the id of a wrap (22 characters of base64url)', 'bad_request', isIdentifier);
+/** An id that the caller chooses, for a new wrap or a claim. */
+export const chosenId = formatted('16 bytes as 22 characters of base64url', 'bad_encoding', isIdentifier);
+export const hash = formatted('a SHA-256 hash (43 characters of base64url)', 'bad_encoding', isHash);
+export const hashes = arrayOf('an array of hashes', hash);
+export const grantee = formatted(
+  'an identity id or spiffe://<trust domain>/ns/<namespace>/sa/<service account>',
+  'bad_encoding',
+  passes(protocol.grantee),
+);
+export const verb = oneOf(protocol.verbs);
+export const keeperRefusal = oneOf(protocol.keeperRefusals);
+export const namespace = formatted('the name of a Kubernetes namespace', 'bad_request', (value) =>
+  /^[a-z0-9](?:[a-z0-9-]{0,61}[a-z0-9])?$/.test(value),
+);
+export const bindingName = formatted('the name of a SecretBinding, without its namespace', 'bad_request', (value) =>
+  /^[a-z0-9](?:[a-z0-9.-]{0,251}[a-z0-9])?$/.test(value),
+);
+export const secretName = formatted(
+  'the name of a secret in a SecretBinding',
+  'bad_encoding',
+  (value) => protocol.isSecretPath(value) && !value.includes('/'),
+);
+export const why = textUpTo(limits.whyBytes);
+export const displayName = textUpTo(limits.nameBytes);
+/** A file name or a media type. */
+export const metadata = textUpTo(1024);
+export const token = textUpTo(limits.tokenBytes);
+export const signedKeyset = formatted('a signed keyset (a compact JWS)', 'bad_encoding', passes(protocol.jws(16_384)));
+export const signedOperation = formatted('an operation that signOperation returned', 'bad_encoding', isOperation);
+export const signedOperations = withForm(
+  arrayOf(`an array of 1 to ${limits.operationsPerRequest} signed operations`, signedOperation),
+  'bad_encoding',
+  ({ length }: readonly string[]) => length >= 1 && length <= limits.operationsPerRequest,
+);
+export const certificates = arrayOf(
+  'an array of certificates',
+  formatted('a certificate in DER, as base64url', 'bad_encoding', protocol.isBase64url),
+);
+export const envelope = withForm(
+  kind('the envelope that sealWrap returned', has('hdr', 'payload', 'sig', 'slots')),
+  'bad_encoding',
+  passes(protocol.envelope),
+);
+
+const keyKindFor = (use: 'signature' | 'keyManagement'): Kind => {
+  const all = Object.keys(protocol.keyAlgorithms) as readonly protocol.KeyKind[];
+  const suitable = all.filter((each) => protocol.keyAlgorithms[each][use] !== undefined);
+  const known = kind(`one of ${suitable.join(', ')}`, (value) => all.includes(value as protocol.KeyKind));
+  return withForm(known, 'bad_key', (value: protocol.KeyKind) => suitable.includes(value));
+};
+export const signingKind = keyKindFor('signature');
+export const openingKind = keyKindFor('keyManagement');
+
+/** Rejects a key for another purpose, and a copy of a key that went through JSON. */
+const isKeyFor =
+  (use: 'sign' | 'verify' | 'seal') =>
+  (value: unknown): boolean =>
+    isObject(value) && value['use'] === use && types.isKeyObject(value['keyObject']);
+/** Does not read the private key, which nothing may touch before a slot has been checked. */
+const isOpeningKey = (value: unknown): boolean => isObject(value) && value['use'] === 'open' && 'keyObject' in value;
+const isKeyset = (value: unknown): boolean =>
+  isObject(value) && isText(value['id']) && isKeyFor('verify')(value['sig']) && isKeyFor('seal')(value['enc']);
+const isArrayOf = (accepts: Kind['accepts'], value: unknown): value is readonly unknown[] =>
+  Array.isArray(value) && Array.from(value).every(accepts);
+
 export const keyset = kind('a verified keyset', isKeyset);
-export const reader = kind('an id or a verified keyset', isReader);
-export const readers = kind('an array of ids or verified keysets', arrayOf(isReader));
-export const keysets = kind('an array of verified keysets', arrayOf(isKeyset));
-export const signingKey = kind('a signing key', has('thumbprint', 'algorithm'));
-export const openingKeys = kind('an array of opening keys', arrayOf(signingKey.accepts, 1));
+export const reader = withForm(
+  kind(
+    'an identity id (43 characters of base64url) or a verified keyset, not a name',
+    (value) => isText(value) || isKeyset(value),
+  ),
+  'bad_request',
+  (value: unknown) => !isText(value) || isHash(value),
+);
+export const readers = arrayOf('an array of ids or verified keysets', reader);
+export const keysets = arrayOf('an array of verified keysets', keyset);
+export const signingKey = kind('a signing key', isKeyFor('sign'));
+export const openingKeys = arrayOf('an array of one or more opening keys', kind('an opening key', isOpeningKey), 1);
 export const identity = kind(
   'an identity, as createIdentity makes it',
-  (value) => has('id', 'signingKey')(value) && openingKeys.accepts((value as { openingKeys?: unknown }).openingKeys),
+  (value) =>
+    isObject(value) &&
+    isText(value['id']) &&
+    signingKey.accepts(value['signingKey']) &&
+    openingKeys.accepts(value['openingKeys']) &&
+    isArrayOf(isOpeningKey, value['openingKeys']),
+);
+export const keyRequest = kind(
+  'a request that keyRequests returned',
+  (value) => isObject(value) && isObject(value['pod']) && isText(value['pod']['uid']),
+);
+/** A request whose pod is to receive keys, for which the pod's keyset is needed. */
+export const keyRequestWithKeyset = kind(
+  'a request that keyRequests returned, with its keyset',
+  (value) => keyRequest.accepts(value) && isKeyset((value as { readonly keyset?: unknown }).keyset),
+);
+export const fileKeys = arrayOf(
+  'an array of file keys',
+  kind(
+    'a file key that readFileKey returned',
+    (value) => isObject(value) && has('secret', 'ver', 'envelopeHash')(value) && secretBytes.accepts(value['bytes']),
+  ),
+);
+export const clusterKeys = arrayOf(
+  'an array of keys of the cluster',
+  kind(
+    'an object with kid, algorithm and keyObject',
+    (value) => isObject(value) && has('kid', 'algorithm')(value) && types.isKeyObject(value['keyObject']),
+  ),
+);
+export const bindingSecrets = arrayOf(
+  'an array of the secrets of a binding',
+  kind(
+    'an object with name and keys',
+    (value) => isObject(value) && isText(value['name']) && isArrayOf(isText, value['keys']),
+  ),
+);
+export const onceSecrets = arrayOf('an array of secrets that open once', kind('an object with name', has('name')));
+export const bindingTarget = kind(
+  'the result of bindingTarget or bindingKey',
+  (value) =>
+    isObject(value) &&
+    isArrayOf(has('name', 'ttl'), value['once']) &&
+    isArrayOf(isText, value['recipients']) &&
+    ('keysets' in value
+      ? isArrayOf(isKeyset, value['keysets']) && isArrayOf(isText, value['forOnePod'])
+      : isKeyFor('seal')(value['key'])),
 );
 export const address = kind(
   'https://host[:port], an array of these, or an object with origin and addresses',
   (value) =>
     isText(value) ||
-    texts.accepts(value) ||
-    (isObject(value) && isText(value['origin']) && texts.accepts(value['addresses'])),
+    isArrayOf(isText, value) ||
+    (isObject(value) && isText(value['origin']) && isArrayOf(isText, value['addresses'])),
 );
 /** Whether it is one is said where it is read. */
 export const proxy = kind(
@@ -98,7 +269,7 @@ export const trust = kind(
 );
 export const operation = kind(
   'the name of an operation',
-  (value) => isText(value) && Object.hasOwn(operations, value) && value !== 'init',
+  (value) => isText(value) && Object.hasOwn(protocol.operations, value) && value !== 'init',
 );
 export const sharePin = kind('the pin that checkShare gave', has('instance', 'generation', 'commitment'));
 export const acceptedShare = kind(

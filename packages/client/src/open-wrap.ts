@@ -5,12 +5,13 @@
  */
 import { randomIdentifier } from '@letterlock/crypto';
 import type { EnvelopeHeader } from '@letterlock/protocol';
-import { decide } from './check-arguments.ts';
+import { checkArguments, decide } from './check-arguments.ts';
 import { Deadline, type CallOptions } from './deadline.ts';
 import { askForDelivery, openAnswer, type Delivered } from './deliveries.ts';
 import { openWithOwnKey } from './own-key.ts';
 import { askForReceipt, type Receipt } from './receipts.ts';
 import type { Session } from './session.ts';
+import { acknowledgingOpened } from './signatures.ts';
 
 /** What must outlive a crash between sending and acknowledging. */
 export interface Claim {
@@ -64,7 +65,10 @@ export async function openWrap(session: Session, id: string, options: OpenOption
   return {
     ...opened,
     claimId,
-    acknowledge: (acknowledging) => acknowledge(session, id, claimId, new Deadline(acknowledging), opened.delivery.eh),
+    acknowledge: async (acknowledging) => {
+      checkArguments('acknowledge', acknowledgingOpened, [acknowledging]);
+      return acknowledge(session, id, claimId, new Deadline(acknowledging), opened.delivery.eh);
+    },
   };
 }
 

@@ -118,11 +118,10 @@ export async function resolveAll(
   resolve: Resolve,
   signal: AbortSignal,
 ): Promise<readonly [Replica, ...Replica[]]> {
-  const settled = await abortable(
-    Promise.allSettled(endpoints.map((endpoint) => resolveEndpoint(endpoint, resolve))),
-    signal,
+  const settled = await abortable(Promise.allSettled(endpoints.map((endpoint) => hostsOf(endpoint, resolve))), signal);
+  const found = settled.flatMap((each, index) =>
+    each.status === 'fulfilled' ? replicasAt(endpoints[index]!, each.value) : [],
   );
-  const found = settled.flatMap((each) => (each.status === 'fulfilled' ? each.value : []));
   const [first, ...rest] = new Map(found.map((replica) => [replica.key, replica])).values();
   if (first !== undefined) return [first, ...rest];
   const cause = settled.find((each) => each.status === 'rejected')?.reason as unknown;
@@ -130,12 +129,15 @@ export async function resolveAll(
   throw new ConnectionError('connect_failed', `Cannot find ${names}: the name is not known`, 'not_sent', cause);
 }
 
-async function resolveEndpoint(
-  { address, dialHost, dialPort, proxy }: Endpoint,
-  resolve: Resolve,
-): Promise<readonly Replica[]> {
+async function hostsOf({ dialHost, proxy }: Endpoint, resolve: Resolve): Promise<readonly string[]> {
   const isFoundByProxy = proxy !== undefined && proxy.scheme !== 'other';
-  const hosts = isIP(dialHost) === 0 && !isFoundByProxy ? await resolve(dialHost) : [dialHost];
+  return isIP(dialHost) === 0 && !isFoundByProxy ? resolve(dialHost) : [dialHost];
+}
+
+function replicasAt({ address, dialHost, dialPort, proxy }: Endpoint, hosts: readonly string[]): readonly Replica[] {
+  if (!Array.isArray(hosts) || !hosts.every((host) => typeof host === 'string')) {
+    throw new TypeError('Cannot use resolve: it must return an array of IP addresses as strings');
+  }
   return hosts.map((host) => ({
     address,
     host,

@@ -1,6 +1,13 @@
 /** Sealing a secret of a SecretBinding, without a network: the same for who writes from outside and for a pod's agent. @module */
-import { encodeContent, encodeSecretMap, SecretBytes, sealEnvelope, secretMapType } from '@letterlock/crypto';
-import { bindingPathOf, lifetimes, ProblemError } from '@letterlock/protocol';
+import {
+  encodeContent,
+  encodeSecretMap,
+  isSecretMapKey,
+  SecretBytes,
+  sealEnvelope,
+  secretMapType,
+} from '@letterlock/crypto';
+import { bindingPathOf, lifetimes, limits, ProblemError } from '@letterlock/protocol';
 import { checkArguments } from './check-arguments.ts';
 import { borrowBytes, type Content } from './content-bytes.ts';
 import type { Identity } from './identity.ts';
@@ -30,6 +37,11 @@ export function encodeBindingSecret(
   checkArguments('encodeBindingSecret', functions.encodeBindingSecret, [binding, secret, values]);
   const demanded = binding.secrets.find(({ name }) => name === secret)?.keys;
   if (demanded !== undefined) requireKeys(secret, demanded, [...values.keys()]);
+  if (values.size > limits.keysPerSecret || ![...values.keys()].every(isSecretMapKey)) {
+    throw new RangeError(
+      `Cannot write a secret: values must have 1 to ${limits.keysPerSecret} keys of letters, digits, -, _ and .`,
+    );
+  }
   // Node 20 and 22 have no DisposableStack.
   const borrowed = new Map<string, ReturnType<typeof borrowBytes>>();
   try {

@@ -1,5 +1,7 @@
+import { inspect } from 'node:util';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { SecretBytes } from '@letterlock/crypto';
+import { checkArguments } from './check-arguments.ts';
 import { LetterlockClient } from './client.ts';
 import { createIdentity, verifyKeyset } from './identity.ts';
 import * as sdk from './index.ts';
@@ -20,51 +22,98 @@ type Call = (...given: readonly unknown[]) => unknown;
 const identity = createIdentity();
 const keyset = verifyKeyset(identity.keyset!);
 
-/** A value of each kind; others are objects with options, and what is made here of their members. */
-const samples = new Map<string, unknown>(
-  (
-    [
-      [kinds.text, 'text'],
-      [kinds.texts, ['text']],
-      [kinds.flag, true],
-      [kinds.number, 1],
-      [kinds.count, 1],
-      [kinds.instant, 1],
-      [kinds.versionSeen, 1],
-      [kinds.milliseconds, 1],
-      [kinds.callback, () => true],
-      [kinds.decision, () => true],
-      [kinds.content, 'content'],
-      [kinds.values, new Map([['key', 'value']])],
-      [kinds.secretBytes, SecretBytes.random(1)],
-      [kinds.signal, new AbortController().signal],
-      [kinds.memory, new Map()],
-      [kinds.list, []],
-      [kinds.keyset, keyset],
-      [kinds.keysets, [keyset]],
-      [kinds.reader, 'id'],
-      [kinds.readers, ['id']],
-      [kinds.signingKey, identity.signingKey],
-      [kinds.openingKeys, identity.openingKeys],
-      [kinds.identity, identity],
-      [kinds.address, 'https://localhost'],
-      [kinds.proxy, 'http://localhost:3128'],
-      [kinds.trust, { pinned: 'A'.repeat(43) }],
-      [kinds.operation, 'seal'],
-      [kinds.sharePin, { instance: 'i', generation: 1, commitment: 'c' }],
-      [kinds.acceptedShare, { acceptUnpinned: true }],
-      [kinds.expectedBoot, 'boot'],
-    ] as const
-  ).map(([{ expected }, sample]) => [expected, sample]),
-);
-function sampleOf({ expected, options = {} }: Kind): unknown {
-  if (samples.has(expected)) return samples.get(expected);
-  return Object.fromEntries(Object.entries(options).map(([name, kind]) => [name, sampleOf(kind)]));
-}
-
 const marker = 'hunter2-marker';
 /** No argument of the SDK is a symbol; this one would show in a message that repeats it. */
 const wrong = Symbol(marker);
+/** Text that has no form of the protocol, and that would change the route if it reached a URL. */
+const malformed = `../${marker} A`;
+const tooLong = marker.repeat(1000);
+const copyOf = (value: unknown): unknown => JSON.parse(JSON.stringify(value));
+
+const wrapId = 'A'.repeat(22);
+const jws = identity.keyset!;
+const { envelope } = await sdk.sealWrap({ path: 'a', content: 'x', to: keyset, writer: identity, iat: 1 });
+const keyRequest = { pod: { uid: 'uid' }, keyset };
+const fileKey = { secret: 'db', ver: 1, envelopeHash: identity.id, bytes: SecretBytes.random(32) };
+const target = { key: keyset.enc, recipients: [], once: [] };
+const badText = [tooLong, `${marker}\ud83d`];
+
+/** For each kind, a valid value and then invalid values that a program could plausibly pass. */
+const examples = new Map<string, readonly unknown[]>(
+  (
+    [
+      [kinds.text, 'text', 7],
+      [kinds.flag, true, 'true'],
+      [kinds.number, 1, '1'],
+      [kinds.count, 1, 0, 1.5, Number.NaN, '1'],
+      [kinds.instant, 1, -1, 1.5, new Date()],
+      [kinds.versionSeen, 1, -1],
+      [kinds.milliseconds, 1, -1, Number.POSITIVE_INFINITY],
+      [kinds.callback, () => true, true],
+      [kinds.decision, () => true, async () => true],
+      [kinds.content, 'content', 7, { marker }],
+      [kinds.values, new Map([['key', 'value']]), { key: marker }, new Map(), new Map([['key', 7]])],
+      [kinds.secretBytes, SecretBytes.random(1), marker],
+      [kinds.signal, new AbortController().signal, new AbortController()],
+      [kinds.memory, new Map(), {}],
+      [kinds.document, {}, marker, { [marker]: null }],
+      [kinds.path, 'team-a/db', malformed, '', '/a', 'a/', 'a/../b', 'Team', tooLong],
+      [kinds.identityId, identity.id, 'bob', '', malformed],
+      [kinds.identityIds, [identity.id], identity.id, ['bob']],
+      [kinds.wrapId, wrapId, identity.id, '', malformed],
+      [kinds.chosenId, wrapId, malformed, 'B'.repeat(22)],
+      [kinds.hash, identity.id, malformed],
+      [kinds.hashes, [identity.id], [malformed]],
+      [kinds.grantee, 'spiffe://td/ns/shop/sa/orders', 'bob', `spiffe://${marker}`],
+      [kinds.verb, 'read', marker],
+      [kinds.keeperRefusal, 'pod_gone', marker],
+      [kinds.namespace, 'shop', malformed, 'a.b'],
+      [kinds.bindingName, 'orders.db', 'shop/orders', ''],
+      [kinds.secretName, 'db', 'a/b', malformed],
+      [kinds.why, 'é'.repeat(64), 'é'.repeat(65), ...badText],
+      [kinds.metadata, 'x'.repeat(1024), 'x'.repeat(1025), ...badText],
+      [kinds.token, 'token', ...badText],
+      [kinds.signedKeyset, jws, malformed, keyset],
+      [kinds.signedOperation, jws, malformed],
+      [kinds.signedOperations, [jws], [], [jws, malformed], Array.from({ length: 17 }, () => jws)],
+      [kinds.certificates, ['AAAA'], [`-----BEGIN ${marker}`]],
+      [kinds.envelope, envelope, {}, { envelope }, { ...envelope, slots: marker }],
+      [kinds.signingKind, 'Ed25519', 'X25519', marker],
+      [kinds.openingKind, 'X25519', 'Ed25519', marker],
+      [kinds.keyset, keyset, identity, jws, copyOf(keyset)],
+      [kinds.keysets, [keyset], keyset, [identity.id]],
+      [kinds.reader, identity.id, 'bob', malformed, identity, [identity.id]],
+      [kinds.readers, [identity.id, keyset], ['bob'], [identity.id, malformed], [undefined], [identity]],
+      [kinds.signingKey, identity.signingKey, identity.openingKeys[0], keyset.sig, copyOf(identity.signingKey)],
+      [kinds.openingKeys, identity.openingKeys, [], [identity.signingKey]],
+      [kinds.identity, identity, identity.id, copyOf(identity), { ...identity, id: undefined }],
+      [kinds.keyRequest, keyRequest, {}, keyRequest.pod],
+      [kinds.keyRequestWithKeyset, keyRequest, { pod: keyRequest.pod }],
+      [kinds.fileKeys, [fileKey], [fileKey.bytes], [{ ...fileKey, bytes: marker }]],
+      [kinds.clusterKeys, [], [keyset.sig.jwk]],
+      [kinds.bindingSecrets, [{ name: 'db', keys: ['user'] }], [marker], [{ name: 'db' }]],
+      [kinds.onceSecrets, [{ name: 'db', ttl: 60 }], [marker]],
+      [kinds.bindingTarget, target, keyset, { ...target, key: keyset.enc.jwk }, { ...target, keysets: [marker] }],
+      [kinds.address, 'https://localhost', [7], new URL('https://localhost'), { origin: marker }],
+      [kinds.proxy, 'http://localhost:3128', true],
+      [kinds.trust, { pinned: 'A'.repeat(43) }, marker, { pinned: undefined }],
+      [kinds.operation, 'seal', marker, 'init', 'toString'],
+      [kinds.sharePin, { instance: 'i', generation: 1, commitment: 'c' }, marker],
+      [kinds.acceptedShare, { acceptUnpinned: true }, { acceptUnpinned: false }],
+      [kinds.expectedBoot, 'boot', true],
+    ] satisfies readonly (readonly [Kind, unknown, ...unknown[]])[]
+  ).map(([{ expected }, ...values]) => [expected, values]),
+);
+
+/** Returns a valid value and then invalid ones. It throws for a kind without examples, so that none goes untested. */
+function examplesOf({ expected, options }: Kind): readonly unknown[] {
+  if (options !== undefined) {
+    return [Object.fromEntries(Object.entries(options).map(([name, kind]) => [name, examplesOf(kind)[0]])), marker];
+  }
+  const found = examples.get(expected);
+  if (found === undefined) throw new Error(`Add examples for the kind "${expected}"`);
+  return found;
+}
 
 /** Each argument, and each option in one, as the only wrong one. */
 const rows = [
@@ -90,25 +139,37 @@ const rows = [
   },
 ].flatMap(({ call, signature, run }) => {
   const taken = Object.entries(signature);
-  const valid = taken.map(([, kind]) => sampleOf(kind));
-  return taken.flatMap(([name, { options = {} }], index) => [
-    { call, name, run, given: valid.with(index, wrong) },
-    ...Object.keys(options).map((option) => ({
-      call,
+  const valid = taken.map(([, kind]) => examplesOf(kind)[0]);
+  const common = { call, run, signature, valid };
+  return taken.flatMap(([name, kind], index) => [
+    { ...common, name, kind, argumentsWith: (value: unknown) => valid.with(index, value) },
+    ...Object.entries(kind.options ?? {}).map(([option, optionKind]) => ({
+      ...common,
       name: option,
-      run,
-      given: valid.with(index, { ...(valid[index] as object), [option]: wrong }),
+      kind: optionKind,
+      argumentsWith: (value: unknown) => valid.with(index, { ...(valid[index] as object), [option]: value }),
     })),
   ]);
 });
 
+const errorOf = (run: () => unknown): Promise<unknown> => (async () => run())().catch((error: unknown) => error);
+
 describe('the SDK', () => {
-  test.each(rows)('$call refuses a wrong $name, and names it', async ({ name, run, given }) => {
-    const refusal: unknown = await (async () => run(...given))().catch((error: unknown) => error);
-    expect(refusal).toBeInstanceOf(TypeError);
-    const { message } = refusal as TypeError;
-    expect(message).toContain(`: ${name} is a symbol, must be `);
-    expect(message).not.toContain(marker);
+  test.each(rows)('$call names $name when it is invalid, and sends nothing', async (row) => {
+    const { call, signature, valid, name, kind, run, argumentsWith } = row;
+    expect(() => checkArguments(call, signature, valid)).not.toThrow();
+    const wrongType = await errorOf(() => run(...argumentsWith(wrong)));
+    expect(wrongType).toBeInstanceOf(TypeError);
+    expect((wrongType as TypeError).message).toContain(`: ${name} is a symbol, must be `);
+
+    const absent = [...(kind.isOptional ? [] : [undefined]), ...(kind.isNullable ? [] : [null])];
+    for (const value of [wrong, ...absent, ...examplesOf(kind).slice(1)]) {
+      const error = await errorOf(() => run(...argumentsWith(value)));
+      const message = expect.stringMatching(new RegExp(`^Cannot call \\w+: ${name}(\\[\\d+\\])? is .+, must be `));
+      expect(error).toMatchObject({ message });
+      expect(inspect(error)).not.toContain(marker);
+    }
+    expect(fixture.service.connections).toBe(0);
   });
 
   test('holds every function that it exports, and every method of its client, to the table', () => {

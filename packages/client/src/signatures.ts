@@ -23,106 +23,133 @@ type MethodName = {
   [Name in keyof LetterlockClient]: LetterlockClient[Name] extends (...given: never) => Promise<unknown> ? Name : never;
 }[keyof LetterlockClient];
 
-const { text, count, instant, callback, decision, content, keyset, object } = kinds;
+const { text, count, instant, callback, decision, content, keyset, path, wrapId, token } = kinds;
 const call = { signal: optional(kinds.signal), timeoutMilliseconds: nullable(kinds.number) };
 const callOptions = optional(options<CallOptions>(call));
-const about = { path: text, content, name: optional(text), type: optional(text) };
+const about = { path, content, name: optional(kinds.metadata), type: optional(kinds.metadata) };
 const lifetime = { expiresInSeconds: nullable(kinds.number), windowSeconds: nullable(kinds.number) };
-const wrapContent = { ...about, ...lifetime, id: optional(text) };
+const wrapContent = { ...about, ...lifetime, id: optional(kinds.chosenId) };
 const reading = { ver: optional(count), isWriterAllowed: optional(decision) };
-const ofBinding = { namespace: text, binding: text };
-const place = { ...ofBinding, secret: text };
-const ofKeyset = { seq: nullable(count), name: optional(text), iat: nullable(instant), exp: optional(instant) };
-const keyKind = optional(text);
+const ofBinding = { namespace: kinds.namespace, binding: kinds.bindingName };
+const place = { ...ofBinding, secret: kinds.secretName };
+const ofKeyset = {
+  seq: nullable(count),
+  name: optional(kinds.displayName),
+  iat: nullable(instant),
+  exp: optional(instant),
+};
+const openingKind = optional(kinds.openingKind);
 const boot = options<Pick<Sdk.Boot, 'boot' | 'trustDomain'>>({ boot: text, trustDomain: text });
-const anyOperation: Signature = { name: kinds.operation, args: object };
+const anyOperation: Signature = { name: kinds.operation, args: kinds.document };
 
-export const clientOptions: Signature = {
-  options: options<ClientOptions>({
-    address: kinds.address,
-    trust: kinds.trust,
-    identity: optional(kinds.identity),
-    now: nullable(callback),
-    onWarning: nullable(callback),
-    sequences: optional(kinds.memory),
-    versions: optional(kinds.memory),
-    maximumConnections: nullable(kinds.number),
-    attempts: nullable(kinds.number),
-    pick: nullable(callback),
-    resolve: nullable(callback),
-    proxy: nullable(kinds.proxy),
-    attemptTimeoutMilliseconds: nullable(kinds.number),
-    retryDelayMilliseconds: nullable(kinds.milliseconds),
-  }),
+const ofClient = options<ClientOptions>({
+  address: kinds.address,
+  trust: kinds.trust,
+  identity: optional(kinds.identity),
+  now: nullable(callback),
+  onWarning: nullable(callback),
+  sequences: optional(kinds.memory),
+  versions: optional(kinds.memory),
+  maximumConnections: nullable(kinds.number),
+  attempts: nullable(kinds.number),
+  pick: nullable(callback),
+  resolve: nullable(callback),
+  proxy: nullable(kinds.proxy),
+  attemptTimeoutMilliseconds: nullable(kinds.number),
+  retryDelayMilliseconds: nullable(kinds.milliseconds),
+});
+export const clientOptions: Signature = { options: ofClient };
+/** The arguments of `clientFromEnvironment`. */
+export const environmentOverrides: Signature = {
+  options: optional(options({ ...ofClient.options, address: optional(kinds.address), trust: optional(kinds.trust) })),
 };
 
 /** Also the one method that answers at once. */
 export const verifyingKeyset: Signature = { jws: text, id: text };
 
+/** The `acknowledge` method of an opened wrap. */
+export const acknowledgingOpened: Signature = { options: callOptions };
+
 export const methods: Readonly<Record<MethodName, Signature>> = {
   state: { options: callOptions },
   serverSeconds: { options: callOptions },
-  register: { options: optional(options({ ...call, keyset: nullable(text), evidence: optional(object) })) },
-  identity: { id: text, options: callOptions },
+  register: {
+    options: optional(options({ ...call, keyset: nullable(kinds.signedKeyset), evidence: optional(kinds.document) })),
+  },
+  identity: { id: kinds.identityId, options: callOptions },
   wrap: { options: options<Sdk.WrapOptions>({ ...wrapContent, ...call, to: kinds.reader }) },
-  storeEnvelope: { envelope: object, options: callOptions },
+  storeEnvelope: { envelope: kinds.envelope, options: callOptions },
   open: {
-    id: text,
+    id: wrapId,
     options: optional(
       options<Sdk.OpenOptions>({
         ...call,
-        claimId: nullable(text),
-        priorBodyHashes: nullable(kinds.texts),
-        why: optional(text),
+        claimId: nullable(kinds.chosenId),
+        priorBodyHashes: nullable(kinds.hashes),
+        why: optional(kinds.why),
         onClaim: nullable(callback),
         isWriterAllowed: optional(decision),
       }),
     ),
   },
-  acknowledge: { id: text, claimId: text, options: callOptions },
-  status: { id: text, options: optional(options({ ...call, reader: optional(keyset) })) },
-  revoke: { id: text, options: callOptions },
+  acknowledge: { id: wrapId, claimId: kinds.chosenId, options: callOptions },
+  status: { id: wrapId, options: optional(options({ ...call, reader: optional(keyset) })) },
+  revoke: { id: wrapId, options: callOptions },
   writeSecret: {
     options: options<Sdk.WriteSecretOptions>({
       ...about,
       ...call,
       to: kinds.readers,
-      ver: optional(kinds.number),
+      ver: optional(count),
       expiresInSeconds: optional(kinds.number),
     }),
   },
-  readSecret: { path: text, options: optional(options<Sdk.ReadSecretOptions>({ ...call, ...reading })) },
-  listSecrets: { options: optional(options<Sdk.ListSecretsOptions>({ ...call, path: optional(text) })) },
-  secretVersions: { path: text, options: callOptions },
-  destroySecret: { path: text, ver: count, options: callOptions },
+  readSecret: { path, options: optional(options<Sdk.ReadSecretOptions>({ ...call, ...reading })) },
+  listSecrets: { options: optional(options<Sdk.ListSecretsOptions>({ ...call, path: optional(path) })) },
+  secretVersions: { path, options: callOptions },
+  destroySecret: { path, ver: count, options: callOptions },
   shareSecret: {
-    path: text,
+    path,
     options: options<Sdk.ShareSecretOptions>({ ...call, with: kinds.readers, isWriterAllowed: optional(decision) }),
   },
-  enrol: { token: text, options: optional(options<Sdk.EnrolOptions>({ ...call, onSending: nullable(callback) })) },
+  enrol: { token, options: optional(options<Sdk.EnrolOptions>({ ...call, onSending: nullable(callback) })) },
   bindingKey: { binding: options(ofBinding), options: callOptions },
-  bindingTarget: { binding: options({ ...ofBinding, to: optional(kinds.texts) }), options: callOptions },
+  bindingTarget: { binding: options({ ...ofBinding, to: optional(kinds.identityIds) }), options: callOptions },
   writeBindingSecret: {
     options: options<Sdk.WriteBindingSecretOptions>({
       ...call,
       ...place,
-      pod: optional(object),
-      to: optional(kinds.texts),
+      pod: optional(keyset),
+      to: optional(kinds.identityIds),
       values: kinds.values,
       ver: optional(count),
     }),
   },
   readBindingSecret: { options: options<Sdk.ReadBindingSecretOptions>({ ...call, ...place, ...reading }) },
-  registerTokenWriter: { token: text, options: callOptions },
+  registerTokenWriter: { token, options: callOptions },
   keyRequests: { binding: options<Sdk.BindingPlace>(ofBinding), options: callOptions },
   readFileKey: { secret: options<Sdk.BindingSecretName>(place), options: callOptions },
-  passKeys: { options: options<Sdk.PassKeysOptions>({ ...call, ...ofBinding, to: object, keys: kinds.list }) },
-  refuseKeys: { options: options<Sdk.RefuseKeysOptions>({ ...call, ...ofBinding, to: object, reason: text }) },
+  passKeys: {
+    options: options<Sdk.PassKeysOptions>({
+      ...call,
+      ...ofBinding,
+      to: kinds.keyRequestWithKeyset,
+      keys: kinds.fileKeys,
+    }),
+  },
+  refuseKeys: {
+    options: options<Sdk.RefuseKeysOptions>({
+      ...call,
+      ...ofBinding,
+      to: kinds.keyRequest,
+      reason: kinds.keeperRefusal,
+    }),
+  },
   grants: { options: callOptions },
-  explain: { request: options<ExplainRequest>({ path: text, verb: text, who: text }), options: callOptions },
+  explain: { request: options<ExplainRequest>({ path, verb: kinds.verb, who: kinds.grantee }), options: callOptions },
   signOperation: { ...anyOperation, options: optional(options({ ...call, expiresInSeconds: nullable(kinds.number) })) },
-  cosignOperation: { ...anyOperation, signed: text, options: callOptions },
-  submitOperations: { signed: kinds.texts, options: callOptions },
+  cosignOperation: { ...anyOperation, signed: kinds.signedOperation, options: callOptions },
+  submitOperations: { signed: kinds.signedOperations, options: callOptions },
   operate: { ...anyOperation, options: callOptions },
   seal: { options: callOptions },
   unsealStatus: { options: callOptions },
@@ -130,20 +157,22 @@ export const methods: Readonly<Record<MethodName, Signature>> = {
     options: options<Sdk.GiveShareOptions>({ ...call, pin: kinds.acceptedShare, boot: kinds.expectedBoot }),
   },
   checkShare: { options: optional(options({ ...call, pin: optional(kinds.sharePin) })) },
-  initialise: { options: options<Sdk.InitialiseOptions>({ ...call, boot: text, admins: kinds.texts, k: count }) },
+  initialise: {
+    options: options<Sdk.InitialiseOptions>({ ...call, boot: kinds.hash, admins: kinds.certificates, k: count }),
+  },
 };
 
 const identityOptions = options<IdentityOptions>({
   ...ofKeyset,
-  signingKind: keyKind,
-  openingKind: keyKind,
+  signingKind: optional(kinds.signingKind),
+  openingKind,
   isSingleKey: optional(kinds.flag),
 });
 /** Of what is sealed without a network, for whom and when. */
 const sealing: Readonly<Record<'writer' | 'iat', Kind>> = { writer: kinds.identity, iat: instant };
 
 export const functions: Readonly<Record<FunctionName, Signature>> = {
-  verifyKeyset: { jws: text },
+  verifyKeyset: { jws: kinds.signedKeyset },
   endpointsOf: { service: kinds.address },
   parseAddress: { text },
   attestationKind: { token: text },
@@ -151,7 +180,12 @@ export const functions: Readonly<Record<FunctionName, Signature>> = {
   readClusterToken: {
     token: text,
     boot,
-    cluster: options<Sdk.TrustedCluster>({ issuer: text, keys: kinds.list, namespace: text, serviceAccount: text }),
+    cluster: options<Sdk.TrustedCluster>({
+      issuer: text,
+      keys: kinds.clusterKeys,
+      namespace: text,
+      serviceAccount: text,
+    }),
     nowSeconds: instant,
   },
   createIdentity: { options: optional(identityOptions) },
@@ -160,7 +194,7 @@ export const functions: Readonly<Record<FunctionName, Signature>> = {
     openingKeys: kinds.openingKeys,
     options: optional(options<KeysetOptions>(ofKeyset)),
   },
-  rotateIdentity: { identity: kinds.identity, options: optional(options({ ...ofKeyset, openingKind: keyKind })) },
+  rotateIdentity: { identity: kinds.identity, options: optional(options({ ...ofKeyset, openingKind })) },
   inspectServer: {
     service: kinds.address,
     options: optional(
@@ -184,13 +218,13 @@ export const functions: Readonly<Record<FunctionName, Signature>> = {
   },
   sealWrap: { request: options({ ...wrapContent, ...sealing, to: keyset }) },
   sealSecret: {
-    request: options({ ...about, ...sealing, to: kinds.keysets, ver: kinds.number, exp: optional(instant) }),
+    request: options({ ...about, ...sealing, to: kinds.keysets, ver: count, exp: optional(instant) }),
   },
-  encodeBindingSecret: { binding: options({ secrets: kinds.list }), secret: text, values: kinds.values },
-  opensOnce: { binding: options({ once: kinds.list }), secret: text },
+  encodeBindingSecret: { binding: options({ secrets: kinds.bindingSecrets }), secret: text, values: kinds.values },
+  opensOnce: { binding: options({ once: kinds.onceSecrets }), secret: text },
   sealBindingSecret: {
     name: options<Sdk.BindingSecretName>(place),
-    options: options({ ...sealing, to: object, content: kinds.secretBytes, ver: count }),
+    options: options({ ...sealing, to: kinds.bindingTarget, content: kinds.secretBytes, ver: count }),
   },
   judgeProof: { jws: text, path: text, reader: optional(keyset) },
 };

@@ -118,6 +118,11 @@ function stateInvalid(cause: ProblemError): TrustError {
     : new TrustError('state_invalid', 'Cannot trust the server: its state has no valid signature', { cause });
 }
 
+/** Returns whether the text has the form of an instance key's fingerprint. */
+export function isFingerprint(text: string): boolean {
+  return /^[A-Za-z0-9_-]{43}$/.test(text);
+}
+
 /** The pin of one client: given, or made at the first contact. */
 export class ServerTrust {
   readonly #policy: TrustPolicy;
@@ -129,8 +134,8 @@ export class ServerTrust {
     this.#policy = policy;
     this.#address = address;
     if ('pinned' in policy) {
-      if (!/^[A-Za-z0-9_-]{43}$/.test(policy.pinned)) {
-        throw new TypeError('Cannot pin the server: a fingerprint has 43 characters of base64url');
+      if (!isFingerprint(policy.pinned)) {
+        throw new TypeError('Cannot use trust.pinned: a fingerprint has 43 characters of base64url');
       }
       this.#pinned = policy.pinned;
     }

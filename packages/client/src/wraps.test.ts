@@ -75,8 +75,8 @@ describe('wrap() and open()', () => {
   });
 
   test('need an identity', async () => {
-    const { client, bob } = fixture;
-    await expect(client(undefined as never).open(bob.id.slice(0, 22))).rejects.toThrow(
+    const { client } = fixture;
+    await expect(client(undefined as never).open('A'.repeat(22))).rejects.toThrow(
       'Cannot call: the client has no identity',
     );
   });

@@ -20,6 +20,7 @@ export class SecretBytes implements Disposable {
     if (!Number.isSafeInteger(lengthBytes)) {
       throw new TypeError('Cannot make secret bytes: lengthBytes must be a whole number');
     }
+    if (lengthBytes < 0) throw new RangeError('Cannot make secret bytes: lengthBytes must not be negative');
     return new SecretBytes(randomFillSync(new Uint8Array(lengthBytes)));
   }
 
@@ -45,6 +46,7 @@ export class SecretBytes implements Disposable {
 
   /** Compares content in constant time; the length is not a secret. */
   equals(other: SecretBytes): boolean {
+    if (!(other instanceof SecretBytes)) throw new TypeError('Cannot compare secret bytes: other must be SecretBytes');
     const mine = this.expose();
     const theirs = other.expose();
     return mine.length === theirs.length && timingSafeEqual(mine, theirs);

@@ -1,0 +1,75 @@
+/** Creates a client from the environment variables that the command line uses. @module */
+import { readFile } from 'node:fs/promises';
+import { SecretBytes } from '@letterlock/crypto';
+import { endpointsOf, type ServiceAddress } from './address.ts';
+import { checkArguments } from './check-arguments.ts';
+import type { ClientOptions } from './client-options.ts';
+import { LetterlockClient } from './client.ts';
+import { identityOf, type Identity } from './identity.ts';
+import { parseKeyFile } from './key-file.ts';
+import { environmentOverrides } from './signatures.ts';
+import { isFingerprint } from './trust.ts';
+
+/**
+ * Creates a client for the service at `LETTERLOCK_ADDRESS` (dialled at `LETTERLOCK_DIAL`, if that is set). The client
+ * pins the fingerprint in `LETTERLOCK_TRUST` and uses the key file at `LETTERLOCK_KEY`. It connects at its first call.
+ * @param options - Options of the client. `address`, `trust` and `identity` replace their variables.
+ * @throws TypeError that names a missing or unusable variable, or KeyFileError for a file that holds no usable key.
+ */
+export async function clientFromEnvironment(options: Partial<ClientOptions> = {}): Promise<LetterlockClient> {
+  checkArguments('clientFromEnvironment', environmentOverrides, [options]);
+  return new LetterlockClient({
+    ...options,
+    address: options.address ?? readAddress(),
+    trust: options.trust ?? { pinned: readFingerprint() },
+    identity: options.identity ?? (await readIdentity()),
+  });
+}
+
+function readAddress(): ServiceAddress {
+  const origins = splitList(requireVariable('LETTERLOCK_ADDRESS', 'the address of the service, https://host:port'));
+  checkAddress('LETTERLOCK_ADDRESS', origins, 'https://host or https://host:port');
+  const addresses = splitList(process.env['LETTERLOCK_DIAL'] ?? '');
+  if (addresses.length === 0) return origins;
+  if (origins.length > 1) {
+    throw new TypeError('Cannot use LETTERLOCK_DIAL: it needs a single address in LETTERLOCK_ADDRESS');
+  }
+  const address = { origin: origins[0]!, addresses };
+  checkAddress('LETTERLOCK_DIAL', address, 'host or host:port');
+  return address;
+}
+
+function checkAddress(variable: string, address: ServiceAddress, expected: string): void {
+  try {
+    endpointsOf(address);
+  } catch (cause) {
+    throw new TypeError(`Cannot use ${variable}: expected ${expected}, or several separated by commas`, { cause });
+  }
+}
+
+function readFingerprint(): string {
+  const fingerprint = requireVariable('LETTERLOCK_TRUST', 'the fingerprint that the server printed at its start');
+  if (isFingerprint(fingerprint)) return fingerprint;
+  throw new TypeError('Cannot use LETTERLOCK_TRUST: a fingerprint has 43 characters of base64url');
+}
+
+async function readIdentity(): Promise<Identity> {
+  const path = requireVariable('LETTERLOCK_KEY', 'the path of a key file from "letterlock key generate"');
+  const bytes = await readFile(path).catch(({ code }: NodeJS.ErrnoException) => {
+    // Node's error quotes the path, and people sometimes put the private key itself into the variable.
+    throw new TypeError(`Cannot use LETTERLOCK_KEY: it must be the path of a readable key file (${code})`);
+  });
+  using file = SecretBytes.take(bytes);
+  const { signingKey, openingKeys } = parseKeyFile(file);
+  return identityOf(signingKey, openingKeys);
+}
+
+function requireVariable(name: string, meaning: string): string {
+  const value = process.env[name] ?? '';
+  if (value === '') throw new TypeError(`Cannot create a client: ${name} is not set; set it to ${meaning}`);
+  return value;
+}
+
+function splitList(text: string): readonly string[] {
+  return text.split(/[\s,]+/).filter((item) => item !== '');
+}
