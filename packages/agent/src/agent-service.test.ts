@@ -1,4 +1,6 @@
 /** What the service for agents refuses, over real mutual TLS and gRPC: each row differs from the valid call in one thing. @module */
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { createSecureContext } from 'node:tls';
 import { connect as connectHttp2 } from 'node:http2';
 import { once } from 'node:events';
@@ -293,6 +295,17 @@ describe('the service for agents', () => {
     },
   ])('refuses $name with $code', async ({ change, code }) => {
     expect((await call(change())).code).toBe(code);
+  });
+
+  test('records the reason that an agent gives for an opening', async () => {
+    const id = 'A'.repeat(22);
+    const { rpk } = JSON.parse(readBody()) as { readonly rpk: Record<string, string> };
+    await call({ method: 'Open', body: canonicalize({ cid: id, id, rpk, why: 'first start' }) });
+    const log = join(world.folder, 'audit.log');
+    await eventually('the reason is logged', () => readFileSync(log, 'utf8').includes('audit.why') || undefined);
+    expect(readFileSync(log, 'utf8')).toContain(
+      `"factor":"svid","listener":"agent","obj":"wrap/${id}?why=first start"`,
+    );
   });
 
   test('refuses a nonce a second time', async () => {

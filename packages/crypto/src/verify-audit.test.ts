@@ -1,4 +1,6 @@
 /** `audit verify`: one good trail, and rows that differ from it in one place. @module */
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { beforeAll, describe, expect, test } from '@jest/globals';
 import { canonicalize, type CheckpointClaims, type JcsObject } from '@letterlock/protocol';
 import { auditRecordDigest, AuditRun, checkpointHash, signCheckpoint, verifyCheckpoint } from './checkpoint.ts';
@@ -288,5 +290,18 @@ describe('verifyCheckpoint()', () => {
     expect(() => verifyCheckpoint(signCheckpoint(foreign, claims), publicOf(instance))).toThrow(
       expect.objectContaining({ code: 'bad_proof' }),
     );
+  });
+});
+
+describe('audit files that released versions wrote', () => {
+  const file = join(import.meta.dirname, '../../../vectors/ours/audit-trails.json');
+  const { trails } = JSON.parse(readFileSync(file, 'utf8')) as {
+    readonly trails: readonly { readonly name: string; readonly fingerprint: string; readonly lines: string[] }[];
+  };
+
+  test.each(trails)('verify $name', ({ fingerprint, lines }) => {
+    const verifier = new AuditVerifier(fingerprint);
+    for (const [index, text] of lines.entries()) verifier.add(text, { file, line: index + 1 });
+    expect(verifier.report({ from: 1, through: 1 })).toMatchObject({ findings: [], records: 14, uncovered: 0 });
   });
 });

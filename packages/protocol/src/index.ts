@@ -1,6 +1,7 @@
 /** The words that both ends of the wire share. @module */
 export * from './agent-contract.ts';
 export * from './agent-reads.ts';
+export * from './audit-why.ts';
 export * from './base64url.ts';
 export * from './binding-bodies.ts';
 export * from './bodies.ts';

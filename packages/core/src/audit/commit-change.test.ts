@@ -50,6 +50,26 @@ describe('commitChange()', () => {
     expect(trail.settled.through).toBe(1);
   });
 
+  test.each([
+    { fault: 'none', isApplied: true },
+    { fault: 'answer_lost', isApplied: true },
+    { fault: 'late', isApplied: false },
+  ] as const)(
+    "stores the caller's reason exactly when it applies the change ($fault)",
+    async ({ fault, isApplied }) => {
+      failAt(fault);
+      expect(await commit(change, [{ ...openFacts, why: 'ticket' }])).toMatchObject({ isApplied });
+      await store.deliverLate();
+      await trail.settleOpen(store, { limit: 10 });
+      const barrier = new FakeBarrier();
+      const path = `au/${trail.replica}/2`;
+      const [entry] = (await memory.range({ key: barrier.keyOf(path) })).entries;
+      const stored = entry === undefined ? '' : Buffer.from(barrier.open(path, entry.value)).toString();
+      expect(stored.includes('?why=ticket')).toBe(isApplied);
+      expect(trail.settled.through).toBeGreaterThanOrEqual(2);
+    },
+  );
+
   test('is unknown when the question, too, has no answer, and the trail finds out later', async () => {
     failAt('answer_lost', 'lost');
     await expect(commit()).rejects.toMatchObject({ code: 'unavailable' });

@@ -6,7 +6,7 @@
 import { isProblemError, ProblemError } from '@letterlock/protocol';
 import type { Compare, Entry, Operation, Store } from '../store/store.ts';
 import type { AuditNumbers, AuditOutcome, PreparedAudit } from './prepared-audit.ts';
-import type { AuditFacts } from './record.ts';
+import { withWhyRecord, type AuditFacts } from './record.ts';
 import { makeCalls, type StoreCalls } from './store-calls.ts';
 
 export interface Change {
@@ -62,7 +62,7 @@ export function* committing(
   { compare, then, readOtherwise: key, isSettledLater = false }: Change,
 ): StoreCalls<ChangeOutcome> {
   const look: readonly Operation[] = key === undefined ? [] : [{ do: 'get', key }];
-  const records = facts.map((each) => trail.prepare(each));
+  const records = facts.flatMap((each) => withWhyRecord(each)).map((each) => trail.prepare(each));
   const transact = { compare: [...compare], then: [...then], otherwise: [] as Operation[] };
   for (const record of records) {
     transact.compare.push(record.compare);

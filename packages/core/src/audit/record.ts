@@ -1,7 +1,9 @@
 /**
- * The audit record: who did what to which object, by which factor, with which outcome; no free text. It holds no content, key, token or value of a request.
+ * Defines the audit record: who did what to which object, by which factor, and with which outcome. Records hold paths
+ * and the reason that a caller gave, but never content, keys or tokens.
  * @module
  */
+import { formatWhyObject, whyAct } from '@letterlock/protocol';
 
 export const auditActs = [
   'wrap.store',
@@ -53,16 +55,19 @@ export const auditActs = [
   'audit.void',
   /** The service deletes all records up to a checkpoint, since their time is over. */
   'audit.purge',
+  /** Holds the reason that the caller gave for the record before it. */
+  whyAct,
 ] as const;
 export type AuditAct = (typeof auditActs)[number];
 
 /**
  * How the caller proved itself. `admin`: signature inside the body; `configuration`: applied at initialisation; `service`: the
  * sweeper; `peer`: an attested boot key; `svid`: a pod's certificate; `svid-token`: that and its application's token;
- * `token`: a key that a pod's token has registered for a short time.
+ * `token`: a key that a pod's token has registered for a short time; `mtls`: a TLS client certificate;
+ * `connection`: an earlier proof that signed the connection in.
  */
 export type AuditFactor =
-  'proof' | 'mtls' | 'admin' | 'configuration' | 'service' | 'peer' | 'svid' | 'svid-token' | 'token';
+  'proof' | 'mtls' | 'connection' | 'admin' | 'configuration' | 'service' | 'peer' | 'svid' | 'svid-token' | 'token';
 export type AuditListener = 'direct' | 'agent' | 'peer' | 'none';
 /** What bound the proof to the connection. */
 export type ChannelBindingKind = 'exporter' | 'key' | 'none';
@@ -82,8 +87,10 @@ export interface AuditFacts {
   readonly reason: string;
   /** Request id. */
   readonly req: string;
+  /** The reason that the caller gave. It is stored as a second record; see `withWhyRecord`. */
+  readonly why?: string;
 }
-export interface AuditRecord extends AuditFacts {
+export interface AuditRecord extends Omit<AuditFacts, 'why'> {
   readonly v: 1;
   /** Replica id: first 8 bytes of the boot TLS key's thumbprint, b64u, 11 characters. */
   readonly rep: string;
@@ -100,6 +107,7 @@ export function factsOfCaller(
     readonly id: string;
     readonly binding: AuditFacts['cb'];
     readonly requestId: string;
+    readonly why?: string | undefined;
   },
   act: AuditAct,
   obj: string,
@@ -114,7 +122,15 @@ export function factsOfCaller(
     outcome: 'ok',
     reason: 'ok',
     req: caller.requestId,
+    ...(caller.why === undefined ? {} : { why: caller.why }),
   };
+}
+
+/** Returns the facts of every record to store: the given ones, and an `audit.why` record if the caller gave a reason. */
+export function withWhyRecord(facts: AuditFacts): readonly AuditFacts[] {
+  if (facts.why === undefined) return [facts];
+  // The outcome is always `ok`, so that programs which count refusals do not count one twice.
+  return [facts, { ...facts, act: whyAct, obj: formatWhyObject(facts.obj, facts.why), outcome: 'ok', reason: 'ok' }];
 }
 
 /** What the service did by itself. @param req - what made it do so, in the place of a request's id */

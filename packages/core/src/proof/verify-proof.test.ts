@@ -446,7 +446,7 @@ describe('verifyProof()', () => {
         const { caller } = await verify(later, byConnection);
         expect(caller).toMatchObject({
           id: fixture.person.keyset.id,
-          factor: 'mtls',
+          factor: 'connection',
           binding: 'exporter',
           proof: undefined,
           nonce: undefined,
