@@ -1,7 +1,8 @@
 /** `letterlock audit` on the files of a real service, offline. @module */
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { on, once } from 'node:events';
-import { appendFileSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { appendFileSync, readFileSync, renameSync, utimesSync, writeFileSync } from 'node:fs';
+import { gzipSync, zstdCompressSync } from 'node:zlib';
 import { startTestServer } from '@letterlock/client/testing';
 import {
   auditRecordDigest,
@@ -16,6 +17,8 @@ import {
 import { canonicalize, type JcsObject } from '@letterlock/protocol';
 import { makeHome, runCli, startCli, type Home } from './testing/run-cli.ts';
 
+const forgingReason = 'x"  ok\n2030-01-01 00:00:00 UTC  seal\u001B[2K\u2028';
+
 let home: Home;
 let fingerprint: string;
 let lines: readonly string[];
@@ -24,7 +27,11 @@ beforeAll(async () => {
   home = makeHome();
   const path = home.path('audit.jsonl');
   await using server = await startTestServer({ flags: { 'audit-sinks': [`file:${path}`] } });
-  await server.createIdentity('alice', [{ path: 'team-a', verbs: ['wrap'] }]);
+  const alice = await server.createIdentity('alice', [{ path: 'team-a', verbs: ['wrap'] }]);
+  const client = server.client(alice);
+  const { id } = await client.wrap({ path: 'team-a/db', content: Buffer.from('content'), to: alice.id });
+  using opened = await client.open(id, { why: forgingReason });
+  await opened.acknowledge();
   await server.close();
   fingerprint = server.fingerprint;
   lines = readFileSync(path, 'utf8').split('\n').slice(0, -1);
@@ -34,6 +41,14 @@ afterAll(() => home[Symbol.dispose]());
 function write(name: string, content: readonly string[]): string {
   writeFileSync(home.path(name), content.map((line) => `${line}\n`).join(''));
   return name;
+}
+/** Writes the trail as a rotation leaves it, with misleading suffixes. Returns the names, newest first. */
+function writeRotated(): readonly string[] {
+  const textOf = (start: number, end?: number): string => `${lines.slice(start, end).join('\n')}\n`;
+  writeFileSync(home.path('rotated.2'), gzipSync(textOf(0, 2)));
+  writeFileSync(home.path('rotated.1.gz'), zstdCompressSync(textOf(2, 4)));
+  writeFileSync(home.path('rotated.zst'), textOf(4));
+  return ['rotated.zst', 'rotated.1.gz', 'rotated.2'];
 }
 const run = (...words: readonly string[]) => runCli(['audit', ...words], { home });
 
@@ -48,6 +63,27 @@ describe('letterlock audit verify', () => {
     const shown = await run('verify', 'audit.jsonl', '--through', '1', '--trust', fingerprint);
     expect(shown.stdout).toMatch(/^trail +whole$/m);
     expect(shown.stdout).toMatch(/^not covered +0$/m);
+  });
+
+  test('verifies rotated and compressed files in any order, whatever their names say', async () => {
+    const { status, stdout } = await run('verify', ...writeRotated(), '--trust', fingerprint, '-o', 'json');
+    expect({ status, ...(JSON.parse(stdout) as object) }).toMatchObject({ status: 0, records: lines.length - 1 });
+  });
+
+  test('exits with 8 and gives no verdict when a compressed file is truncated', async () => {
+    writeFileSync(home.path('cut.gz'), gzipSync(`${lines.join('\n')}\n`).subarray(0, -4));
+    expect(await run('verify', 'cut.gz', '--trust', fingerprint)).toMatchObject({
+      status: 8,
+      stdout: '',
+      stderr: expect.stringContaining('Cannot read cut.gz: the gzip file is truncated'),
+    });
+  });
+
+  test('lets no file name or line add a row to the report', async () => {
+    const name = write('a\ntrail  whole\u001B[2K', ['trail  whole']);
+    const { stdout } = await run('verify', name, '--trust', fingerprint);
+    expect(stdout.match(/^trail .*/gm)).toEqual([expect.stringContaining('NOT whole')]);
+    expect(stdout).toMatch(/^[ -~\n]+$/);
   });
 
   test('needs a fingerprint, and no address', async () => {
@@ -139,6 +175,45 @@ describe('letterlock audit tail', () => {
     expect(json.stdout).toBe(`${lines.join('\n')}\n`);
   });
 
+  test('merges rotated and compressed files into the order in which they were written', async () => {
+    const { stdout } = await run('tail', ...writeRotated(), '--lines', `${lines.length - 1}`, '-o', 'json');
+    expect(stdout).toBe(`${lines.slice(1).join('\n')}\n`);
+  });
+
+  test('refuses to follow a compressed file', async () => {
+    writeRotated();
+    expect(await run('tail', 'rotated.2', '--follow')).toMatchObject({
+      status: 2,
+      stderr: expect.stringContaining('Cannot follow rotated.2: it is in gzip format'),
+    });
+  });
+
+  test('shows the reason for an opening in one column of one row', async () => {
+    const rows = (await run('tail', 'audit.jsonl')).stdout.split('\n').slice(0, -1);
+    expect(rows).toHaveLength(lines.length);
+    const [opening, why] = rows.slice(rows.findIndex((row) => row.includes('wrap.open'))).map((row) => row.split('  '));
+    expect(why!.slice(1)).toEqual([
+      'audit.why',
+      ...opening!.slice(2, 4),
+      String.raw`"x\" \x20ok\n2030-01-01 00:00:00 UTC \x20seal\u001b[2K\u{2028}"`,
+    ]);
+  });
+
+  test('lets no field of a record add a row, a column or a terminal escape', async () => {
+    const record = { ...(JSON.parse(lines[0]!) as JcsObject), outcome: 'refused' };
+    const fields = ['act', 'obj', 'who', 'outcome', 'reason'];
+    const forged = fields.map((field) => canonicalize({ ...record, [field]: 'a\nb\rc  d\te\u001B[2K\u2028\u202E' }));
+    const { stdout } = await run('tail', write('forged.jsonl', forged));
+    expect(stdout).toMatch(/^[ -~\n]+$/);
+    expect(stdout.split('\n').map((row) => row.split('  ').length)).toEqual([...fields.map(() => 5), 1]);
+  });
+
+  test('escapes direction and control characters in JSON output', async () => {
+    write('raw.jsonl', ['{"obj":"a\u202Eb\u009B"}', '\u001B[2K']);
+    const { stdout } = await run('tail', 'raw.jsonl', '-o', 'json');
+    expect(stdout).toBe('{"obj":"a\\u202eb\\u009b"}\n\\u001b[2K\n');
+  });
+
   test('follows what is added, over a rotation', async () => {
     write('live.jsonl', lines.slice(0, 1));
     const child = startCli(['audit', 'tail', 'live.jsonl', '--follow', '-o', 'json'], { home });
@@ -164,6 +239,27 @@ describe('letterlock audit tail', () => {
     child.kill('SIGINT');
     await once(child, 'exit');
     expect(seen).toBe(whole);
+  });
+
+  test('follows over two rotations that happen between two polls', async () => {
+    const writeAt = (name: string, line: string, seconds: number): void =>
+      utimesSync(home.path(write(name, [line])), seconds, seconds);
+    writeAt('twice.jsonl.3', 'older', 1000);
+    writeAt('twice.jsonl', 'first', 2000);
+    const child = startCli(['audit', 'tail', 'twice.jsonl', '--follow', '-o', 'json'], { home });
+    let seen = '';
+    for await (const [chunk] of on(child.stdout!, 'data')) {
+      seen += String(chunk);
+      if (seen.endsWith('third\n')) break;
+      if (seen !== 'first\n') continue;
+      renameSync(home.path('twice.jsonl'), home.path('twice.jsonl.2'));
+      writeAt('twice.jsonl.1', 'second', 3000);
+      writeAt('twice.jsonl.copy', 'first', 3000);
+      writeAt('twice.jsonl', 'third', 4000);
+    }
+    child.kill('SIGINT');
+    await once(child, 'exit');
+    expect(seen).toBe('first\nsecond\nthird\n');
   });
 
   test('follows no longer than somebody reads', async () => {

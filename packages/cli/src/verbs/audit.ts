@@ -1,10 +1,11 @@
 /** `letterlock audit verify` and `audit tail`: the lines of audit sinks, without the service. @module */
-import { closeSync, createReadStream, fstatSync, openSync, statSync } from 'node:fs';
+import { closeSync, createReadStream, fstatSync, openSync, readdirSync, readSync, statSync, type Stats } from 'node:fs';
+import { basename, dirname, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { AuditVerifier, type AuditFinding, type AuditReport } from '@letterlock/crypto';
-import { auditRecordClaims, isProblemError, readClaims, type AuditRecordClaims } from '@letterlock/protocol';
+import { findFormat, readAuditLines, signatureBytes, splitLines, type AuditLine } from '../audit-files.ts';
+import { describeLine, mergeByTime } from '../audit-lines.ts';
 import type { Context } from '../context.ts';
-import { escapeForTerminal } from '../escape-for-terminal.ts';
 import { CommandError, usage } from '../exit-status.ts';
 import type { Row } from '../output.ts';
 import { formatTime } from '../time-text.ts';
@@ -15,7 +16,7 @@ const shownFindings = 20;
 
 export const verifyAudit = defineVerb({
   description:
-    'Takes the audit files of all replicas, rotated ones included, in any order. Each record must be there once, unchanged ' +
+    'Takes the audit files of all replicas, rotated ones included, in any order. Files may be compressed with gzip or zstd. Each record must be there once, unchanged ' +
     'and in order, and the checkpoints must form one chain that the instance key signed. The fingerprint is that of ' +
     '--trust, or the pinned one. Records after the last checkpoint are only counted. What the service deleted when its time ' +
     'was over may be missing at the beginning; "begins" then says so. Exit status 8 on any finding.',
@@ -37,9 +38,8 @@ export const verifyAudit = defineVerb({
     const fingerprint = await expectedFingerprint(context);
     const verifier = new AuditVerifier(fingerprint);
     for (const file of files) {
-      const stream: AsyncIterable<Uint8Array> = file === '-' ? context.input : createReadStream(file);
       let line = 0;
-      for await (const { text, isComplete } of readLines(stream)) {
+      for await (const { text, isComplete } of openLines(context, file)) {
         line += 1;
         // A file that is being written may end in half a line.
         if (isComplete) verifier.add(text, { file, line });
@@ -67,6 +67,10 @@ export const verifyAudit = defineVerb({
     }
   },
 });
+
+function openLines(context: Context, file: string): AsyncIterable<AuditLine> {
+  return readAuditLines(file === '-' ? context.input : createReadStream(file), file === '-' ? '/dev/stdin' : file);
+}
 
 function numberOf(name: 'from' | 'through', text: string | undefined): { readonly [N in typeof name]?: number } {
   if (text === undefined) return {};
@@ -105,37 +109,86 @@ const pollMilliseconds = 300;
 export const tailAudit = defineVerb({
   description:
     'Shows time, act, object, who and outcome, one line each; with --output json the lines as they are. It verifies nothing: ' +
-    'that is "letterlock audit verify".',
-  arguments: { '<file>': 'a file of audit lines' },
+    'that is "letterlock audit verify". Files may be compressed with gzip or zstd. Several files, in any order, are merged by time.',
+  arguments: { '<file...>': 'files of audit lines; - for standard input' },
   options: {
     '--lines <count>': `how many lines at first; default ${defaultLines}`,
     '--follow': 'go on with what is added, until interrupted',
   },
   examples: {
     'letterlock audit tail audit.jsonl': 'show the last lines',
+    'letterlock audit tail audit.jsonl* --lines 100': 'show the last 100 lines, including those of rotated files',
     'letterlock audit tail audit.jsonl --follow -o json': 'hand every new line to another program',
   },
-  async run(context, { arguments: [path = ''], options: { lines, follow } }) {
+  async run(context, { arguments: files, options: { lines, follow } }) {
     if (lines !== undefined && !/^\d{1,6}$/.test(lines)) throw usage('Cannot use --lines: it is a number up to 999999');
-    let descriptor = openSync(path, 'r');
-    let offset = await readOn(context, descriptor, 0, lines === undefined ? defaultLines : Number(lines));
-    if (!follow) return;
-    // What reads the lines may end first, such as `grep -m 1`.
-    const reader = new AbortController();
-    process.stdout.once('error', () => reader.abort());
-    const signal = AbortSignal.any([context.signal, reader.signal]);
-    while (!signal.aborted) {
-      await sleep(pollMilliseconds, undefined, { signal }).catch(() => undefined);
-      // Asked first: the old file may have got lines between the last look and its rotation.
-      const isMoved = isAnother(path, descriptor);
-      offset = await readOn(context, descriptor, offset);
-      if (!isMoved) continue;
-      closeSync(descriptor);
-      descriptor = openSync(path, 'r');
-      offset = await readOn(context, descriptor, 0);
+    const count = lines === undefined ? defaultLines : Number(lines);
+    if (follow) {
+      await followFile(context, files, count);
+      return;
     }
+    const ends: (readonly string[])[] = [];
+    for (const file of files) ends.push((await takeLast(openLines(context, file), count)).lines);
+    showLines(context, lastOf(mergeByTime(ends), count));
   },
 });
+
+/** Shows the last lines of a file and then every new line, across rotations, until the command is interrupted. */
+async function followFile(context: Context, [path = '', ...others]: readonly string[], count: number): Promise<void> {
+  const advice = 'give only the file that the server writes to, or leave out --follow';
+  if (others.length > 0) throw usage('Cannot follow more than one file', advice);
+  if (path === '-' || !statSync(path).isFile()) throw usage(`Cannot follow ${path}: it is not a regular file`, advice);
+  let descriptor = openSync(path, 'r');
+  const start = Buffer.alloc(signatureBytes);
+  const format = findFormat(start.subarray(0, readSync(descriptor, start, { position: 0 })));
+  if (format !== undefined) throw usage(`Cannot follow ${path}: it is in ${format.name} format`, advice);
+  let offset = await readOn(context, descriptor, 0, count);
+  // What reads the lines may end first, such as `grep -m 1`.
+  const reader = new AbortController();
+  process.stdout.once('error', () => reader.abort());
+  const signal = AbortSignal.any([context.signal, reader.signal]);
+  while (!signal.aborted) {
+    await sleep(pollMilliseconds, undefined, { signal }).catch(() => undefined);
+    // Asked first: the old file may have got lines between the last look and its rotation.
+    const isMoved = isAnother(path, descriptor);
+    offset = await readOn(context, descriptor, offset);
+    if (!isMoved) continue;
+    const previous = fstatSync(descriptor);
+    closeSync(descriptor);
+    descriptor = openSync(path, 'r');
+    for (const skipped of findSkippedFiles(path, previous, fstatSync(descriptor))) {
+      showLines(context, (await takeLast(openLines(context, skipped), Number.POSITIVE_INFINITY)).lines);
+    }
+    offset = await readOn(context, descriptor, 0);
+  }
+}
+
+/**
+ * Finds the files that were created and rotated away between two polls, or while the command was suspended. They have
+ * a rotation's suffix, such as `.1` or `-20260101`, and were written after the previous file. The oldest comes first.
+ */
+function findSkippedFiles(path: string, previous: Stats, current: Stats): readonly string[] {
+  const [folder, name] = [dirname(path), basename(path)];
+  return listFolder(folder)
+    .filter((each) => each.startsWith(name) && /^[.-]\d[\d-]*$/.test(each.slice(name.length)))
+    .flatMap((each) => {
+      const file = join(folder, each);
+      const stats = statSync(file, { throwIfNoEntry: false });
+      const isOther = stats?.isFile() === true && stats.ino !== previous.ino && stats.ino !== current.ino;
+      return isOther && stats.mtimeMs > previous.mtimeMs ? [{ file, modified: stats.mtimeMs }] : [];
+    })
+    .toSorted((a, b) => a.modified - b.modified)
+    .map(({ file }) => file);
+}
+
+/** Returns no names for a folder whose files may be read but not listed. */
+function listFolder(folder: string): readonly string[] {
+  try {
+    return readdirSync(folder);
+  } catch {
+    return [];
+  }
+}
 
 /** Whether there is a new file under the name. Between the two steps of a rotation there is none. */
 function isAnother(path: string, descriptor: number): boolean {
@@ -153,55 +206,36 @@ async function readOn(
 ): Promise<number> {
   const { size } = fstatSync(descriptor);
   // Emptied in its place, it begins anew.
-  let offset = size < from ? 0 : from;
+  const offset = size < from ? 0 : from;
   if (size === offset) return offset;
   const stream = createReadStream('', { fd: descriptor, autoClose: false, start: offset, end: size - 1 });
-  const shown: string[] = [];
-  for await (const { text, isComplete } of readLines(stream)) {
-    if (!isComplete) break;
-    offset += Buffer.byteLength(text) + 1;
-    shown.push(text);
-    if (shown.length > last) shown.shift();
-  }
-  for (const line of shown) context.output.text(`${context.output.isJson ? line : describeLine(line)}\n`);
-  return offset;
+  const { lines, byteLength } = await takeLast(splitLines(stream), last);
+  showLines(context, lines);
+  return offset + byteLength;
 }
 
-function describeLine(line: string): string {
-  const record = readRecord(line);
-  if (record === undefined) return line.startsWith('{"ckpt":') ? 'checkpoint' : 'a line of something else';
-  const { at, act, obj, who, outcome, reason } = record;
-  const ending = outcome === 'ok' ? 'ok' : `${outcome} (${reason})`;
-  return escapeForTerminal(`${formatTime(at)}  ${act}  ${obj}  by ${who}  ${ending}`);
+/** Returns the last complete lines, and the number of bytes up to the end of the last one. */
+async function takeLast(
+  input: AsyncIterable<AuditLine>,
+  count: number,
+): Promise<{ readonly lines: readonly string[]; readonly byteLength: number }> {
+  let lines: string[] = [];
+  let byteLength = 0;
+  for await (const line of input) {
+    if (!line.isComplete) continue;
+    byteLength += line.byteLength;
+    if (lines.push(line.text) > 2 * count) lines = lastOf(lines, count);
+  }
+  return { lines: lastOf(lines, count), byteLength };
 }
 
-function readRecord(line: string): AuditRecordClaims | undefined {
-  try {
-    return readClaims(auditRecordClaims, line);
-  } catch (error) {
-    if (isProblemError(error)) return undefined;
-    throw error;
-  }
+function lastOf(lines: readonly string[], count: number): string[] {
+  return lines.slice(Math.max(0, lines.length - count));
 }
 
-/** Longer than an audit line can be. */
-const longestLineBytes = 65_536;
-const lineEnd = 0x0a;
-
-/**
- * Lines without their ends; one that is too long is cut, and `isComplete` is false for what stands after the last end. Bytes that are not UTF-8 become replacement
- * characters: no valid line has one where it matters.
- */
-async function* readLines(stream: AsyncIterable<Uint8Array>) {
-  let rest = Buffer.alloc(0);
-  for await (const chunk of stream) {
-    let from = 0;
-    for (let end = chunk.indexOf(lineEnd); end !== -1; end = chunk.indexOf(lineEnd, from)) {
-      yield { text: Buffer.concat([rest, chunk.subarray(from, end)]).toString('utf8'), isComplete: true };
-      rest = Buffer.alloc(0);
-      from = end + 1;
-    }
-    if (rest.length <= longestLineBytes) rest = Buffer.concat([rest, chunk.subarray(from)]);
+function showLines({ output }: Context, lines: readonly string[]): void {
+  for (const line of lines) {
+    if (output.isJson) output.jsonLine(line);
+    else output.fields(describeLine(line));
   }
-  if (rest.length > 0) yield { text: rest.toString('utf8'), isComplete: false };
 }
