@@ -213,6 +213,21 @@ export default defineConfig({
         ],
       },
     },
+    {
+      // These packages make up the SDK, which runs on Node 20. The programs require Node 26, which has no such fault.
+      files: ['packages/{client,crypto}/src/**/*.ts'],
+      excludeFiles: [...tests, 'packages/client/src/combine-signals.ts'],
+      rules: {
+        'eslint/no-restricted-properties': [
+          'error',
+          {
+            object: 'AbortSignal',
+            property: 'any',
+            message: 'Use combineSignals. On Node 20, a timeout inside AbortSignal.any can be garbage-collected.',
+          },
+        ],
+      },
+    },
     { files: ['**/*.golden.test.ts'], rules: { 'eslint/no-restricted-globals': 'off' } },
     { files: ['*.config.{js,ts}', 'tools/jest/*.js'], rules: { 'import/no-default-export': 'off' } },
     {

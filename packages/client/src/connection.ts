@@ -4,6 +4,8 @@ import { isIP } from 'node:net';
 import { connect as tlsConnect, type TLSSocket } from 'node:tls';
 import { verifyingKeyOf, type VerifyingKey } from '@letterlock/crypto';
 import { channelBinding, headerNames, routes } from '@letterlock/protocol';
+import { combineSignals } from './combine-signals.ts';
+import { describeConnectFailure, describeForeignResponse, describeLostConnection } from './describe-failure.ts';
 import { ConnectionError } from './errors.ts';
 import { formatHost, type Replica } from './replicas.ts';
 import type { ServerState, VerifiedServer } from './trust.ts';
@@ -11,6 +13,10 @@ import { describeTunnel, openTunnel } from './tunnel.ts';
 
 /** Longest answer that is read, bytes: an envelope of the largest size and what goes around it. */
 const answerLimitBytes = 2 * 1_048_576;
+/** A connection that has been idle for this long is tested before it carries a request. */
+const idleBeforeProbeMilliseconds = 2000;
+/** A probe that is merely slow costs only a new connection, so the limit can be short. */
+const probeMilliseconds = 1000;
 
 export interface RawRequest {
   readonly method: string;
@@ -39,13 +45,13 @@ export async function connect(replica: Replica, options: ConnectOptions): Promis
   const signal =
     dialMilliseconds === undefined
       ? options.signal
-      : AbortSignal.any([options.signal, AbortSignal.timeout(dialMilliseconds)]);
+      : combineSignals(options.signal, AbortSignal.timeout(dialMilliseconds));
   const { proxy } = replica;
   const tunnel =
     proxy === undefined || proxy.scheme === 'other'
       ? undefined
       : await openTunnel(proxy, formatHost(replica.host, replica.port), signal).catch((cause: unknown) => {
-          throw notConnected([replica], cause);
+          throw notConnected([{ replica, cause }]);
         });
   const socket = tlsConnect({
     ...(tunnel === undefined ? { host: replica.host, port: replica.port } : { socket: tunnel }),
@@ -60,7 +66,7 @@ export async function connect(replica: Replica, options: ConnectOptions): Promis
     const fail = (cause: unknown): void => {
       signal.removeEventListener('abort', abort);
       socket.destroy();
-      reject(notConnected([replica], cause));
+      reject(notConnected([{ replica, cause }]));
     };
     const abort = (): void => fail(signal.reason);
     if (signal.aborted) {
@@ -105,10 +111,12 @@ export class Connection {
   readonly #agent: Agent;
   readonly #monotonic: () => number;
   #nonce: { readonly value: string; readonly atMilliseconds: number } | undefined;
+  #lastResponseAtMilliseconds: number;
   #isUsable = true;
 
   constructor(socket: TLSSocket, replica: Replica, monotonic: () => number) {
     this.#monotonic = monotonic;
+    this.#lastResponseAtMilliseconds = monotonic();
     this.#socket = socket;
     this.replica = replica;
     // A server of TLS 1.3 that is not resumed always has one.
@@ -117,7 +125,7 @@ export class Connection {
       this.tlsThumbprint = verifyingKeyOf(certificate.publicKey).thumbprint;
     } catch (cause) {
       socket.destroy();
-      throw new ConnectionError('connect_failed', 'Cannot use the TLS key of the server', 'not_sent', cause);
+      throw notConnected([{ replica, cause: new UnsupportedKeyError(cause) }]);
     }
     this.certificates = chainOf(certificate);
     this.channelBinding = socket
@@ -132,12 +140,36 @@ export class Connection {
     return this.#isUsable;
   }
 
+  /** Whether the connection has been idle for so long that a NAT gateway or load balancer may have dropped it. */
+  get needsProbe(): boolean {
+    return this.#monotonic() - this.#lastResponseAtMilliseconds > idleBeforeProbeMilliseconds;
+  }
+
+  /** Sends a request without effect, which also brings a fresh nonce. Closes the connection if no response comes. */
+  async probe(signal: AbortSignal): Promise<void> {
+    const limit = combineSignals(signal, AbortSignal.timeout(probeMilliseconds));
+    await this.prepare(routes.state, limit).catch(() => this.close());
+  }
+
+  /** Requests the state of the server. @throws ConnectionError with outcome `not_sent` */
+  async requestState(signal: AbortSignal): Promise<RawAnswer> {
+    const answer = await this.prepare(routes.state, signal);
+    const type = answer.headers['content-type'] ?? '';
+    if (answer.status === 200 && !/^text\//i.test(type)) return answer;
+    // The service's own refusals, such as a rate limit, are problem documents.
+    const message = type.startsWith('application/problem+json')
+      ? `The server answered ${answer.status} instead of its state`
+      : describeForeignResponse(answer);
+    throw new ConnectionError('bad_answer', message, 'not_sent');
+  }
+
   /** Sends one request and reads its whole answer. @throws ConnectionError with outcome `unknown` */
   async request(request: RawRequest, signal: AbortSignal): Promise<RawAnswer> {
     this.firstState = undefined;
     try {
       signal.throwIfAborted();
       const answer = await this.#exchange(request, signal);
+      this.#lastResponseAtMilliseconds = this.#monotonic();
       this.date = answer.headers.date ?? this.date;
       this.#keepNonce(answer.headers[headerNames.replayNonce]);
       const signedInAs = answer.headers[headerNames.signIn];
@@ -147,12 +179,7 @@ export class Connection {
     } catch (cause) {
       this.close();
       if (cause instanceof ConnectionError) throw cause;
-      throw new ConnectionError(
-        'connection_lost',
-        'The connection ended before the answer was complete',
-        'unknown',
-        cause,
-      );
+      throw new ConnectionError('connection_lost', describeLostConnection(cause, signal), 'unknown', cause);
     }
   }
 
@@ -224,8 +251,39 @@ export class Connection {
   }
 }
 
-/** No connection to any of them: each origin, and where it was dialled if that says more. */
-export function notConnected(replicas: readonly Replica[], cause: unknown): ConnectionError {
+/** A replica to which no connection could be made, and the error that says why. */
+export interface Unreached {
+  readonly replica: Replica;
+  readonly cause: unknown;
+}
+
+/** The peer's certificate has a type of key that Letterlock never serves with. */
+class UnsupportedKeyError extends Error {
+  override readonly name = 'UnsupportedKeyError';
+
+  constructor(cause: unknown) {
+    super('its TLS key is of a type that Letterlock never uses, so a gateway probably terminates TLS', { cause });
+  }
+}
+
+/** Builds the error that names each of these replicas with its cause. Replicas with the same cause share a sentence. */
+export function notConnected(unreached: readonly Unreached[]): ConnectionError {
+  const byReason = new Map<string, readonly Replica[]>();
+  for (const each of unreached) {
+    const reason = describeReason(each);
+    byReason.set(reason, [...(byReason.get(reason) ?? []), each.replica]);
+  }
+  const sentences = [...byReason].map(([reason, replicas]) => `Cannot connect to ${describePlaces(replicas)}${reason}`);
+  return new ConnectionError('connect_failed', sentences.join('. '), 'not_sent', unreached.at(-1)?.cause);
+}
+
+function describeReason({ replica: { proxy }, cause }: Unreached): string {
+  if (cause instanceof UnsupportedKeyError) return `: ${cause.message}`;
+  return proxy === undefined ? `: ${describeConnectFailure(cause)}` : ` ${describeTunnel(proxy, cause)}`;
+}
+
+/** Names each origin, and where it was dialled if that says more. */
+function describePlaces(replicas: readonly Replica[]): string {
   const origins = new Set(replicas.map(({ address }) => address.origin));
   const places = [...origins].map((origin) => {
     const dialled = replicas.filter(({ address }) => address.origin === origin);
@@ -233,9 +291,7 @@ export function notConnected(replicas: readonly Replica[], cause: unknown): Conn
     const hosts = dialled.map(({ host, port }) => formatHost(host, port));
     return hosts.join() === formatHost(address.host, address.port) ? origin : `${origin} at ${hosts.join(' or ')}`;
   });
-  const proxy = replicas.find((replica) => replica.proxy !== undefined)?.proxy;
-  const way = proxy === undefined ? '' : ` ${describeTunnel(proxy, cause)}`;
-  return new ConnectionError('connect_failed', `Cannot connect to ${places.join(', ')}${way}`, 'not_sent', cause);
+  return places.join(', ');
 }
 
 /** An agent that has this one socket and can never make another: a second connection would have another binding. */

@@ -1,5 +1,6 @@
 /** The time that one call may take, from the caller's signal and a limit, shared by all requests of the call. @module */
 import { setTimeout as delay } from 'node:timers/promises';
+import { combineSignals } from './combine-signals.ts';
 import { ConnectionError, type Outcome } from './errors.ts';
 
 /** Last argument of every call. */
@@ -11,6 +12,9 @@ export interface CallOptions {
 }
 
 export const defaultTimeoutMilliseconds = 30_000;
+
+/** The longest delay of Node's timers, about 25 days. A timer with a longer delay fires at once. */
+const maxTimerMilliseconds = 2 ** 31 - 1;
 
 export class Deadline {
   readonly #caller: AbortSignal | undefined;
@@ -24,30 +28,38 @@ export class Deadline {
       throw new RangeError('Cannot use timeoutMilliseconds: expected a positive number');
     }
     this.#caller = options.signal;
-    this.#limit = AbortSignal.timeout(milliseconds);
-    this.signal = AbortSignal.any(this.#caller === undefined ? [this.#limit] : [this.#caller, this.#limit]);
+    this.#limit = AbortSignal.timeout(timerDelay(milliseconds));
+    this.signal = this.#caller === undefined ? this.#limit : combineSignals(this.#caller, this.#limit);
   }
 
   /** A signal for one attempt, which may end before the whole call does. */
   attempt(milliseconds: number): AbortSignal {
-    return AbortSignal.any([this.signal, AbortSignal.timeout(milliseconds)]);
+    return combineSignals(this.signal, AbortSignal.timeout(timerDelay(milliseconds)));
   }
 
-  /** Throws the caller's reason, or `timeout`, once the call is over. */
-  throwIfOver(outcome: Outcome): void {
+  /**
+   * Throws the caller's reason, or `timeout`, once the call is over.
+   * @param lastFailure - Why the call has not succeeded so far, for the message.
+   */
+  throwIfOver(outcome: Outcome, lastFailure?: Error): void {
     this.#caller?.throwIfAborted();
     if (this.#limit.aborted) {
-      throw new ConnectionError('timeout', 'Cannot finish the call: its time is over', outcome, this.#limit.reason);
+      const message = `The call timed out${lastFailure === undefined ? '' : `. ${lastFailure.message}`}`;
+      throw new ConnectionError('timeout', message, outcome, this.#limit.reason);
     }
   }
 
   /** Waits before the next attempt. @param outcome - of the attempts so far */
-  async pause(milliseconds: number, outcome: Outcome): Promise<void> {
+  async pause(milliseconds: number, outcome: Outcome, lastFailure?: Error): Promise<void> {
     try {
-      await delay(milliseconds, undefined, { signal: this.signal });
+      await delay(timerDelay(milliseconds), undefined, { signal: this.signal });
     } catch (error) {
-      this.throwIfOver(outcome);
+      this.throwIfOver(outcome, lastFailure);
       throw error;
     }
   }
+}
+
+function timerDelay(milliseconds: number): number {
+  return Math.min(Math.ceil(milliseconds), maxTimerMilliseconds);
 }

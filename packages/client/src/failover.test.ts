@@ -287,7 +287,8 @@ describe('a client', () => {
   test('names every address that nobody answers at', async () => {
     for (const replica of replicas) await replica.close();
     const address = { origin: 'https://localhost:1', addresses: ['127.0.0.1', '[::1]'] };
-    const message = 'Cannot connect to https://localhost:1 at 127.0.0.1:1 or [::1]:1';
+    // Where IPv6 is turned off, the two addresses fail for different reasons.
+    const message = expect.stringMatching(/^Cannot connect to https:\/\/localhost:1 at 127\.0\.0\.1:1\b.* \[::1\]:1: /);
     await expect(client(bob, { address, attempts: 1 }).open(id)).rejects.toMatchObject({ message });
     await expect(inspectServer(address)).rejects.toMatchObject({ message });
     const places = replicas.map((replica) => replica.address).join(', ');

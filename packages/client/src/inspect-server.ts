@@ -3,13 +3,15 @@
  * @module
  */
 import type { VerifyingKey } from '@letterlock/crypto';
-import { headerNames, routes, type ServiceState as ServedState } from '@letterlock/protocol';
+import { headerNames, type ServiceState as ServedState } from '@letterlock/protocol';
 import { endpointsOf, type ServiceAddress } from './address.ts';
 import { checkArguments } from './check-arguments.ts';
-import { connect, notConnected } from './connection.ts';
+import { connect, notConnected, type Unreached } from './connection.ts';
 import { Deadline, type CallOptions } from './deadline.ts';
+import { lookupTimedOut } from './describe-failure.ts';
 import { ConnectionError } from './errors.ts';
 import { resolveAll, resolveHost, type Replica, type Resolve } from './replicas.ts';
+import { timeoutOf } from './retries.ts';
 import type { Session } from './session.ts';
 import { functions } from './signatures.ts';
 import { readState } from './trust.ts';
@@ -63,10 +65,12 @@ export async function inspectServer(
   const now = options.now ?? (() => Math.floor(Date.now() / 1000));
   let answered: ServerInspection | undefined;
   let failure: ConnectionError | undefined;
-  const unreached: Replica[] = [];
+  const unreached: Unreached[] = [];
   try {
     const endpoints = withProxies(endpointsOf(service), options.proxy);
-    const replicas = await resolveAll(endpoints, options.resolve ?? resolveHost, signal);
+    const replicas = await resolveAll(endpoints, options.resolve ?? resolveHost, signal).catch((error: unknown) => {
+      throw timeoutOf(signal, error, lookupTimedOut);
+    });
     for (const replica of replicas) {
       try {
         const shown = await inspectReplica(replica, { signal, now, isAlone: replicas.length === 1 });
@@ -74,17 +78,17 @@ export async function inspectServer(
         answered ??= shown;
       } catch (error) {
         if (!(error instanceof ConnectionError)) throw error;
-        deadline.throwIfOver('not_sent');
         failure ??= error;
-        if (error.code === 'connect_failed') unreached.push(replica);
+        if (signal.aborted) throw error;
+        if (error.code === 'connect_failed') unreached.push({ replica, cause: error.cause });
       }
     }
   } catch (error) {
-    deadline.throwIfOver('not_sent');
+    deadline.throwIfOver('not_sent', failure ?? (error as Error));
     throw error;
   }
   if (answered !== undefined) return answered;
-  throw failure!.code === 'connect_failed' ? notConnected(unreached, failure!.cause) : failure!;
+  throw failure!.code === 'connect_failed' ? notConnected(unreached) : failure!;
 }
 
 /** `quarantine` is a word of the first release: no service has ever been in that state, and programs may compare with it. */
@@ -125,7 +129,7 @@ async function inspectReplica(
     dialMilliseconds: o.isAlone ? undefined : dialMilliseconds,
   });
   try {
-    const answer = await connection.prepare(routes.state, o.signal);
+    const answer = await connection.requestState(o.signal);
     const state = readState(answer.body, connection.tlsThumbprint, o.now());
     const milliseconds = Date.parse(connection.date ?? '');
     const nonce = answer.headers[headerNames.replayNonce];

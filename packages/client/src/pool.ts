@@ -30,7 +30,13 @@ export class ConnectionPool<W extends Wanted> {
       if (this.#isClosed) throw new TypeError('Cannot call: the client is closed');
       signal.throwIfAborted();
       const idle = this.#takeIdle(replica);
-      if (idle !== undefined) return idle;
+      if (idle !== undefined) {
+        if (idle.needsProbe) await idle.probe(signal);
+        if (idle.isUsable) return idle;
+        this.closeIdle();
+        this.release(idle);
+        continue;
+      }
       if (this.#all.size + this.#opening < this.#maximum) return this.#add(wanted);
       await this.#wait(signal);
     }
@@ -41,6 +47,11 @@ export class ConnectionPool<W extends Wanted> {
     if (connection.isUsable && !this.#isClosed) this.#idle.push(connection);
     else this.#forget(connection);
     this.#waiters.shift()?.();
+  }
+
+  /** Closes the idle connections. A gateway that has dropped one connection has usually dropped the others too. */
+  closeIdle(): void {
+    for (const connection of this.#idle.splice(0)) this.#forget(connection);
   }
 
   /** Ends all connections; requests in flight fail. */

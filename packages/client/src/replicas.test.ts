@@ -136,7 +136,7 @@ describe('Replicas', () => {
     await expect(choice('none.example').current()).rejects.toMatchObject({
       code: 'connect_failed',
       outcome: 'not_sent',
-      message: 'Cannot find none.example: the name is not known',
+      message: 'Cannot find none.example: the name is not known to DNS',
     });
   });
 

@@ -5,6 +5,7 @@ import type { Proxy } from '@letterlock/protocol';
 import { checkArguments } from './check-arguments.ts';
 import { functions } from './signatures.ts';
 import { endpointsOf, type Endpoint, type ServerAddress, type ServiceAddress, type SharedOrigin } from './address.ts';
+import { describeLookupFailure } from './describe-failure.ts';
 import { ConnectionError } from './errors.ts';
 import { withProxies, type ProxyOption } from './tunnel.ts';
 
@@ -126,7 +127,12 @@ export async function resolveAll(
   if (first !== undefined) return [first, ...rest];
   const cause = settled.find((each) => each.status === 'rejected')?.reason as unknown;
   const names = endpoints.map(({ dialHost }) => dialHost).join(', ');
-  throw new ConnectionError('connect_failed', `Cannot find ${names}: the name is not known`, 'not_sent', cause);
+  throw new ConnectionError(
+    'connect_failed',
+    `Cannot find ${names}: ${describeLookupFailure(cause)}`,
+    'not_sent',
+    cause,
+  );
 }
 
 async function hostsOf({ dialHost, proxy }: Endpoint, resolve: Resolve): Promise<readonly string[]> {

@@ -5,8 +5,9 @@
  */
 import { randomInt } from 'node:crypto';
 import { routes, type RouteName } from '@letterlock/protocol';
-import { notConnected } from './connection.ts';
+import { notConnected, type Unreached } from './connection.ts';
 import type { Deadline } from './deadline.ts';
+import { lookupTimedOut } from './describe-failure.ts';
 import { ConnectionError, LetterlockError, type Outcome } from './errors.ts';
 import type { Replica, Replicas } from './replicas.ts';
 
@@ -68,15 +69,16 @@ export class Retries {
     let failures = 0;
     let rounds = 0;
     let refusal: LetterlockError | undefined;
+    let previous: Failure | undefined;
     let mayPass = false;
-    const unreached = new Map<string, Replica>();
+    const unreached = new Map<string, Unreached>();
     let outcome: Outcome = 'not_sent';
     for (;;) {
       const signal = deadline.attempt(this.#options.attemptTimeoutMilliseconds);
       let replica: Replica | undefined;
       try {
         replica = await this.#replicas.current(signal).catch((error: unknown) => {
-          throw timeoutOf(signal, error);
+          throw timeoutOf(signal, error, lookupTimedOut);
         });
         const isAlone = this.#replicas.count === 1;
         return await run({ replica, signal, dialMilliseconds: isAlone ? undefined : dialMilliseconds * 2 ** rounds });
@@ -87,10 +89,12 @@ export class Retries {
         }
         if (!isFailure(error)) throw error;
         if (error.outcome === 'unknown') outcome = 'unknown';
-        deadline.throwIfOver(outcome);
+        // The attempt that the deadline cut short says less than one that failed by itself.
+        deadline.throwIfOver(outcome, previous ?? error);
+        previous = error;
         if (replica !== undefined && error.code === 'connect_failed') {
           this.#replicas.notReached(replica);
-          unreached.set(replica.key, replica);
+          unreached.set(replica.key, { replica, cause: error.cause });
         } else if (replica !== undefined) this.#replicas.failed(replica);
         const mayRepeat = error.outcome === 'not_sent' || isRepeatable(route);
         if (!mayRepeat || error.code === 'bad_answer') throw error;
@@ -98,6 +102,8 @@ export class Retries {
         refusal ??= error instanceof ConnectionError ? undefined : error;
         // A store that elects a leader or has a slow disk is back in a moment; people end a seal.
         mayPass ||= error.code === 'unavailable';
+        // The replica behind a dropped connection may be healthy, even if all the others are sealed.
+        mayPass ||= error.code === 'connection_lost';
         failures += 1;
         if (failures < this.#replicas.count) continue;
         failures = 0;
@@ -105,10 +111,10 @@ export class Retries {
         if ((refusal !== undefined && !mayPass) || rounds >= this.#options.attempts) {
           // A person who sees only one address looks for the fault there.
           const isNamingAll = error.code === 'connect_failed' && unreached.size > 1;
-          const failure = isNamingAll ? notConnected([...unreached.values()], error.cause) : error;
+          const failure = isNamingAll ? notConnected([...unreached.values()]) : error;
           throw withOutcome(refusal ?? failure, outcome);
         }
-        await deadline.pause(backoffMilliseconds(this.#options.retryDelayMilliseconds, rounds), outcome);
+        await deadline.pause(backoffMilliseconds(this.#options.retryDelayMilliseconds, rounds), outcome, error);
       }
     }
   }
@@ -132,9 +138,9 @@ function withOutcome(error: Failure, outcome: Outcome): Failure {
 }
 
 /** A deadline that passed before there was a connection, so that nothing was sent; any other error as it is. */
-export function timeoutOf(signal: AbortSignal, error: unknown): unknown {
+export function timeoutOf(signal: AbortSignal, error: unknown, message = 'Cannot get a connection in time'): unknown {
   if (!signal.aborted || error instanceof ConnectionError) return error;
-  return new ConnectionError('timeout', 'Cannot get a connection in time', 'not_sent', error);
+  return new ConnectionError('timeout', message, 'not_sent', error);
 }
 
 /** Doubles with each attempt, with up to as much again by chance, so that clients do not return together. */

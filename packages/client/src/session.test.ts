@@ -150,7 +150,8 @@ describe('nonces', () => {
 
 describe('the nonce of the last answer', () => {
   test.each([
-    { name: 'is used while it is young', route: 'identity', age: 100_000, asked: 0 },
+    { name: 'is used while it is young', route: 'identity', age: 2000, asked: 0 },
+    { name: 'is replaced by one probe after a pause', route: 'identity', age: 2001, asked: 1 },
     { name: 'is replaced before it ends', route: 'identity', age: 100_001, asked: 1 },
     { name: 'is used at once by what must not be repeated', route: 'seal', age: 1000, asked: 0 },
     { name: 'is replaced later by what must not be repeated', route: 'seal', age: 1001, asked: 1 },
@@ -365,6 +366,12 @@ describe('deadlines', () => {
     const call = client(alice, { address, attempts: 1 }).identity(alice.id, { timeoutMilliseconds: 50 });
     await expect(call).rejects.toMatchObject({ code: 'timeout', outcome: 'not_sent' });
     silent.close();
+  });
+
+  test.each([30_000.5, 2 ** 31, 2 ** 40])('accept %d milliseconds, which a timer does not', async (milliseconds) => {
+    const { alice, client } = fixture;
+    const calling = client(alice, { attemptTimeoutMilliseconds: Math.ceil(milliseconds) });
+    expect((await calling.identity(alice.id, { timeoutMilliseconds: milliseconds })).id).toBe(alice.id);
   });
 
   test('must be positive', async () => {

@@ -3,7 +3,7 @@ import { createProof, hash43 } from '@letterlock/crypto';
 import { headerNames, routePath, routes, type RouteName, type ServiceMode } from '@letterlock/protocol';
 import type { Endpoint } from './address.ts';
 import { refusalOf } from './answers.ts';
-import { connect, type Connection, type RawAnswer } from './connection.ts';
+import { connect, type Connection } from './connection.ts';
 import type { Deadline } from './deadline.ts';
 import { ConnectionError, LetterlockError } from './errors.ts';
 import type { Identity } from './identity.ts';
@@ -208,6 +208,10 @@ export class Session {
     });
     try {
       return await use(connection);
+    } catch (error) {
+      // Otherwise each further attempt would find the next dead connection, and the attempts would run out.
+      if (error instanceof ConnectionError && error.code === 'connection_lost') this.#pool.closeIdle();
+      throw error;
     } finally {
       this.#pool.release(connection);
     }
@@ -227,10 +231,7 @@ export class Session {
   }
 
   async #readState(connection: Connection, signal: AbortSignal): Promise<ServerState> {
-    const answer: RawAnswer = await connection.prepare(routes.state, signal);
-    if (answer.status !== 200) {
-      throw new ConnectionError('bad_answer', `The server answered ${answer.status} instead of its state`, 'not_sent');
-    }
+    const answer = await connection.requestState(signal);
     const state = readState(answer.body, connection.tlsThumbprint, this.now());
     try {
       await this.trust.admit(state);

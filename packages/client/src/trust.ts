@@ -106,15 +106,24 @@ function readAnswer(body: Uint8Array): {
     const answer = stateResponse(parseCanonical(body), '');
     return { answer, instanceKey: answer.sik === undefined ? undefined : importVerifyingKey(answer.sik) };
   } catch (cause) {
-    throw new ConnectionError('bad_answer', 'The server did not answer with its state', 'not_sent', cause);
+    throw new ConnectionError(
+      'bad_answer',
+      "The server did not respond with Letterlock's state, so it is probably another service",
+      'not_sent',
+      cause,
+    );
   }
 }
 
 function stateInvalid(cause: ProblemError): TrustError {
   return cause.reason === 'state_tls'
-    ? new TrustError('tls_key_mismatch', 'Cannot trust the server: its signed state is for another connection', {
-        cause,
-      })
+    ? new TrustError(
+        'tls_key_mismatch',
+        'Cannot trust the server: its signed state is for another connection, so a gateway, load balancer or proxy in between terminates TLS',
+        {
+          cause,
+        },
+      )
     : new TrustError('state_invalid', 'Cannot trust the server: its state has no valid signature', { cause });
 }
 

@@ -5,6 +5,8 @@ import { isIP } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { describeProxy, proxyFor, readProxy, type Proxy } from '@letterlock/protocol';
 import type { Endpoint } from './address.ts';
+import { combineSignals } from './combine-signals.ts';
+import { describeConnectFailure, isTlsFailure } from './describe-failure.ts';
 
 /** Which proxy a client uses: its URL, `false` for none, or undefined for what the environment says. */
 export type ProxyOption = string | false | undefined;
@@ -48,7 +50,7 @@ export function openTunnel(proxy: Proxy, authority: string, signal: AbortSignal)
       host: authority,
       ...(user === undefined ? {} : { 'proxy-authorization': `Basic ${Buffer.from(user).toString('base64')}` }),
     },
-    signal: AbortSignal.any([signal, limit]),
+    signal: combineSignals(signal, limit),
   };
   return new Promise((resolve, reject) => {
     // The service's own TLS is 1.3; a proxy's may be older. Node would take the name from the Host header, which is the service's.
@@ -75,7 +77,10 @@ export function openTunnel(proxy: Proxy, authority: string, signal: AbortSignal)
 /** How a failure is told: by which proxy, why, and how to go without it. */
 export function describeTunnel(proxy: Proxy, cause: unknown): string {
   const shown = describeProxy(proxy);
-  if (proxy.scheme === 'other') return `directly, since ${shown} is not of http:// or https://`;
+  if (proxy.scheme === 'other') {
+    return `directly, since ${shown} is not of http:// or https://: ${describeConnectFailure(cause)}`;
+  }
+  if (isTlsFailure(cause)) return `through ${shown}: ${describeConnectFailure(cause)}`;
   const why = cause instanceof TunnelError ? cause.message : 'the connection through it ended';
   return `through ${shown}: ${why}; NO_PROXY names the hosts to connect to without it`;
 }

@@ -2,6 +2,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
+import { startGateway } from '@letterlock/client/testing/gateway';
 import { FakeApiServer } from '../testing/fake-api-server.ts';
 import { apiByKubectl, apiOfPod, isInPod, type ReadApi } from './api-server.ts';
 
@@ -35,6 +36,16 @@ const fromPod = async (): Promise<ReadApi> => {
   ends.push(close);
   return apiOfPod(environment, folder);
 };
+
+test('reads from the API server after a load balancer has dropped the idle connections', async () => {
+  const { environment, close } = await cluster.serve(folder);
+  ends.push(close);
+  using gateway = await startGateway(Number(environment['KUBERNETES_SERVICE_PORT']));
+  const read = apiOfPod({ ...environment, KUBERNETES_SERVICE_PORT: String(gateway.port) }, folder);
+  while (gateway.connections < 3) await Promise.all(Array.from({ length: 8 }, () => read(path)));
+  gateway.drop('reset');
+  expect(await read(path)).toBe(JSON.stringify(pod));
+});
 
 describe.each([
   { name: 'the fake', make: async () => cluster.read },

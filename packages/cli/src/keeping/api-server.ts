@@ -53,7 +53,11 @@ export function apiOfPod(environment: Environment, folder = mountedFolder): Read
   };
 }
 
-function get(options: RequestOptions): Promise<{ readonly status: number; readonly body: string }> {
+/** Repeats the request once if it fails on an idle connection, which a load balancer may have dropped. */
+function get(
+  options: RequestOptions & { readonly agent: Agent },
+  mayRepeat = true,
+): Promise<{ readonly status: number; readonly body: string }> {
   return new Promise((resolve, reject) => {
     const fail = (error: Error): void => reject(unreachable(error.message));
     const signal = AbortSignal.timeout(limitMilliseconds);
@@ -70,7 +74,15 @@ function get(options: RequestOptions): Promise<{ readonly status: number; readon
         resolve({ status: response.statusCode ?? 0, body: Buffer.concat(parts).toString('utf8') }),
       );
     });
-    sent.on('error', fail);
+    sent.on('error', (error) => {
+      if (!mayRepeat || !sent.reusedSocket) {
+        fail(error);
+        return;
+      }
+      // The other idle connections have probably been dropped too.
+      for (const socket of Object.values(options.agent.freeSockets).flat()) socket?.destroy();
+      resolve(get(options, false));
+    });
     sent.end();
   });
 }
