@@ -319,7 +319,12 @@ def test_23_an_admin_asks_why(world: World) -> None:
         assert session.call("POST", "/v1/explain", question)["allowed"] is True
         assert session.call("POST", "/v1/explain", question | {"verb": "destroy"})["allowed"] is False
         grants = session.call("GET", "/v1/grants")["grants"]
+        pages = [session.call("POST", "/v1/grants/list", {"limit": 1})]
+        while "next" in pages[-1]:
+            pages.append(session.call("POST", "/v1/grants/list", {"after": pages[-1]["next"], "limit": 1}))
     assert {"path": "team-a", "verbs": ["wrap"], "who": world.writer.id} in grants
+    paged = [grant for page in pages for grant in page["items"]]
+    assert sorted(paged, key=lambda grant: (grant["who"], grant["path"])) == grants
 
 
 def test_24_seals_by_operation_and_unseals_with_an_init_certificate(world: World) -> None:

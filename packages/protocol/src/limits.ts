@@ -38,6 +38,7 @@ export const limits = {
   bootImages: 16,
   deliveriesPerClaim: 8,
   itemsPerPage: 1000,
+  idsPerRevocationCheck: 200,
   explainCharacters: 512,
   replicasPerCheckpoint: 64,
   /** Authorities of workload certificates that are trusted at one time: one that signs, and one that will or did. */

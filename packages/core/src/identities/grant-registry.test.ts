@@ -1,6 +1,6 @@
 import { beforeEach, describe, expect, test } from '@jest/globals';
 import { hash43 } from '@letterlock/crypto';
-import type { Grant } from '@letterlock/protocol';
+import type { Grant, ListGrantsRequest } from '@letterlock/protocol';
 import { GrantRegistry } from './grant-registry.ts';
 import { RegistryFixture } from './testing/registry-fixture.ts';
 
@@ -37,6 +37,26 @@ describe('GrantRegistry', () => {
     await put(given);
     expect(await fixture.grants.of(given.who)).toEqual([given]);
     expect(await fixture.audited()).toEqual([`grant.put admin grant/${given.who} ok`]);
+  });
+
+  test('lists every lasting grant once across pages, even when the grant at the cursor is deleted', async () => {
+    const all = [who, workload, hash43('another')].flatMap((each) =>
+      ['a', 'b', 'c'].map((path) => ({ ...grant, who: each, path })),
+    );
+    for (const each of all) await put(each);
+    const listed: Grant[] = [];
+    let after: ListGrantsRequest['after'];
+    do {
+      const permitted = fixture.asAdmin({ act: 'grant.list' }, 'proof');
+      const page = await fixture.grants.listPage(permitted, { limit: 2, ...(after && { after }) });
+      expect(page.items.length).toBeLessThanOrEqual(2);
+      listed.push(...page.items);
+      after = page.next;
+      if (after?.path !== undefined) await remove(after.who, after.path);
+    } while (after !== undefined);
+
+    expect(listed).toHaveLength(all.length);
+    expect(listed).toEqual(expect.arrayContaining(all));
   });
 
   test('replaces the grant of the same grantee and path', async () => {

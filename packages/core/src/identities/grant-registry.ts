@@ -5,10 +5,13 @@ import {
   grant as grantReader,
   grantee,
   integer,
+  limits,
   object,
   ProblemError,
   text,
   type Grant,
+  type ListGrantsRequest,
+  type ListGrantsResponse,
 } from '@letterlock/protocol';
 import {
   commitChange,
@@ -33,6 +36,8 @@ import { GenerationCache } from './generation-cache.ts';
 const grantsLimit = 256;
 /** Grantees kept in each of the cache's two generations. */
 const cachedGrantees = 10_000;
+/** How many grantees one page reads at most, because each costs a request to the store. */
+const granteesPerPage = 200;
 
 const recordReader = object({ grants: array(grantReader, grantsLimit), v: integer(1, 1), who: grantee });
 /** Whom there are grants for, which the keys of these hide. An entry is a hint where to look; the record that it points to is the truth. */
@@ -85,6 +90,29 @@ export class GrantRegistry {
     return all;
   }
 
+  /**
+   * Returns one page of grants, and writes an audit record. Grantees come in the order of their hidden keys, and the
+   * grants of each in the order of their paths, so the cursor stays valid when grants are added or deleted.
+   */
+  async listPage(permitted: Permitted<'grant.list'>, request: ListGrantsRequest): Promise<ListGrantsResponse> {
+    const { store, audit } = this.#options;
+    const { after, who, limit = limits.itemsPerPage } = request;
+    await audit.record(
+      store,
+      factsOfCaller(permitted.caller, 'grant.list', who === undefined ? 'grant' : objectOf(who)),
+    );
+    const { names, hasMore } = who === undefined ? await this.#granteesFrom(after) : { names: [who], hasMore: false };
+    const items: Grant[] = [];
+    for (const name of names) {
+      const afterPath = name === after?.who ? (after.path ?? '') : '';
+      items.push(...((await this.#read(name)).value?.grants ?? []).filter(({ path }) => path > afterPath));
+      if (items.length <= limit) continue;
+      const last = items[limit - 1]!;
+      return { items: items.slice(0, limit), next: { path: last.path, who: last.who } };
+    }
+    return { items, ...(hasMore ? { next: { who: names.at(-1)! } } : {}) };
+  }
+
   /** Gives a grant that stands in the configuration, unless there is one of that grantee and path; for initialisation only. */
   async applyConfigured(grant: Grant): Promise<void> {
     const { value } = await this.#read(grant.who);
@@ -95,6 +123,18 @@ export class GrantRegistry {
   /** Forgets what was read before: one grantee, or all after another replica wrote. */
   invalidate(who?: string): void {
     this.#cache.invalidate(who);
+  }
+
+  /** Returns the next grantees. A cursor with a path is inside a grantee's grants, so that grantee comes first. */
+  async #granteesFrom(after: ListGrantsRequest['after']): Promise<{ names: readonly string[]; hasMore: boolean }> {
+    const { store, barrier } = this.#options;
+    const { entries, hasMore } = await store.range({
+      prefix: grantees.prefix(barrier),
+      limit: granteesPerPage,
+      ...(after === undefined ? {} : { after: grantees.keyOf(barrier, { name: after.who }) }),
+    });
+    const names = entries.map((entry) => grantees.open(barrier, entry).name);
+    return { names: after?.path === undefined ? names : [after.who, ...names], hasMore };
   }
 
   async #read(who: string): ReturnType<typeof readRecord<ReturnType<typeof recordReader>>> {

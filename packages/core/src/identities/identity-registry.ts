@@ -89,6 +89,14 @@ export class IdentityRegistry implements Directory {
     return { keyset: keyset.jws };
   }
 
+  /** Returns those of the ids that an admin has revoked, and writes one audit record for the request. */
+  async revokedAmong(permitted: Permitted<'identity.read'>, ids: readonly string[]): Promise<readonly string[]> {
+    const { store, audit } = this.#options;
+    await audit.record(store, factsOfCaller(permitted.caller, 'identity.read', objectOf(permitted.action.id)));
+    const standings = await Promise.all(ids.map((id) => this.#loadStanding(id)));
+    return ids.filter((_, index) => standings[index] === revoked);
+  }
+
   /**
    * Registers a new identity with evidence, or a higher keyset of a known one; the same keyset again changes nothing.
    * @throws 'denied' evidence or revocation, 'conflict' `seq` not higher, 'bad_key' expired. @source docs/protocol.md#3-identity
@@ -142,14 +150,17 @@ export class IdentityRegistry implements Directory {
   }
 
   async #load(id: string): Promise<KnownKey | undefined> {
-    const standing = await this.#cache.load(id, async () => {
+    return (await this.#loadStanding(id))?.known;
+  }
+
+  async #loadStanding(id: string): Promise<CachedStanding | undefined> {
+    return this.#cache.load(id, async () => {
       const { state } = await this.#read(id);
       if (state?.record.st === 'revoked') return revoked;
       const { keyset, record } = state ?? {};
       if (keyset === undefined || record?.st !== 'active') return undefined;
       return { known: { id, verifyingKey: keyset.sig, keyset, isAdmin: false } };
     });
-    return standing?.known;
   }
 
   async #read(id: string): Promise<{ readonly state: IdentityState | undefined; readonly unchanged: Compare }> {

@@ -7,6 +7,7 @@ import {
 } from '@letterlock/protocol';
 import type { Permitted } from '../policy/permitted.ts';
 import type { Clock, SealedStore } from '../store/index.ts';
+import { findListedStates } from './listed-state.ts';
 import { childrenOf, listedName, segmentOf, versions, type Child } from './secret-record.ts';
 import { stateOf } from './version-changes.ts';
 
@@ -14,7 +15,7 @@ type Shown = Pick<Permitted<'secret.list'>, 'allows' | 'mayList'>;
 
 /** One page of what lies directly below a path. */
 export async function listChildren(
-  { store, barrier }: SealedStore,
+  { store, barrier, clock }: SealedStore & { readonly clock: Clock },
   shown: Shown,
   { path, after, limit }: ListSecretsRequest & { readonly limit: number },
 ): Promise<ListSecretsResponse> {
@@ -26,12 +27,13 @@ export async function listChildren(
     ...(after === undefined ? {} : { after: kind.keyOf(barrier, { path: `${prefix}${after}` }) }),
   });
   const children = entries.map((entry) => kind.open(barrier, entry));
-  const items = children
-    .filter((child) => isShown(child, shown))
-    .map(({ path: childPath, ver }) => ({
-      name: listedName(path, childPath),
-      ...(ver === undefined ? {} : { ver }),
-    }));
+  const source = { store, barrier, nowSeconds: clock.nowSeconds(), isShown: (child: Child) => isShown(child, shown) };
+  const visible = children.filter(source.isShown);
+  const items = (await findListedStates(source, visible)).map((state, index) => {
+    const { path: childPath, ver } = visible[index]!;
+    return { name: listedName(path, childPath), ...(ver === undefined ? {} : { ver }), ...state };
+  });
+  if (items.length < visible.length) return { items, next: items.at(-1)!.name };
   const last = children.at(-1);
   return { items, ...(hasMore && last !== undefined ? { next: listedName(path, last.path) } : {}) };
 }

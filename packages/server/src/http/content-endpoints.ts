@@ -118,6 +118,10 @@ export const contentEndpoints = {
     action: ({ path }) => ({ act: 'secret.versions', path }),
     run: async ({ secrets }, permission, request) => ok(await secrets.versions(permission, request)),
   }),
+  secretReaders: endpoint(routes.secretReaders, {
+    action: ({ path }) => ({ act: 'secret.versions', path }),
+    run: async ({ secrets }, permission, request) => ok(await secrets.readers(permission, request)),
+  }),
   destroySecret: endpoint(routes.destroySecret, {
     action: ({ path }) => ({ act: 'secret.destroy', path }),
     run: async ({ secrets }, permission, request, { services }) => {

@@ -1,0 +1,30 @@
+/** Finds the readers of a version, with the writer's signature over them while the envelope still exists. @module */
+import { decodeUtf8, type Envelope, type SecretReadersResponse } from '@letterlock/protocol';
+import type { Clock, SealedStore } from '../store/index.ts';
+import { envelopePath, versions } from './secret-record.ts';
+import { latestOf } from './stored-versions.ts';
+import { stateOf } from './version-changes.ts';
+
+/**
+ * Returns the readers of a version, or an empty response if the version was never written.
+ * @param wanted - The version number. The default is the latest version.
+ */
+export async function findReaders(
+  place: SealedStore & { readonly clock: Clock },
+  path: string,
+  wanted: number | undefined,
+): Promise<SecretReadersResponse> {
+  const { store, barrier, clock } = place;
+  const ver = wanted ?? (await latestOf(place, path)).value?.ver;
+  const record = ver === undefined ? undefined : (await versions.read(place, { path, ver })).value;
+  if (record === undefined) return {};
+  const readers = record.recipients.filter((entry) => entry.startsWith('k:')).map((entry) => entry.slice('k:'.length));
+  const version = { readers, ver: record.ver, wrt: record.writer };
+  if (stateOf(record, clock.nowSeconds()).st !== 'STORED' || record.writerKey === undefined) return { version };
+  const location = envelopePath(path, record.ver);
+  const [entry] = (await store.range({ key: barrier.keyOf(location) })).entries;
+  // The version may have been destroyed between the two reads.
+  if (entry === undefined) return { version };
+  const { hdr, sig } = JSON.parse(decodeUtf8(barrier.open(location, entry.value))) as Envelope;
+  return { version: { ...version, signed: { hdr, ph: record.payloadHash, sig, wkey: { ...record.writerKey } } } };
+}
