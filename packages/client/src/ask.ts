@@ -1,5 +1,5 @@
 /** Requests whose body and answer are one document each, as the route declares them. @module */
-import { canonicalize, routes, type Reader, type RouteName } from '@letterlock/protocol';
+import { canonicalize, isProblemError, routes, type Reader, type RouteName } from '@letterlock/protocol';
 import { readDocument } from './answers.ts';
 import type { Deadline } from './deadline.ts';
 import type { Reply, RequestPlan, Session } from './session.ts';
@@ -34,4 +34,21 @@ export function ask<R extends AskedRoute>(
     },
     deadline,
   );
+}
+
+/**
+ * Sends a question on a route that older services do not have, and that never responds with `not_found` itself.
+ * @returns The response, or undefined if the service does not have the route.
+ */
+export async function askIfSupported<R extends AskedRoute>(
+  session: Session,
+  question: Question<R>,
+  deadline: Deadline,
+): Promise<Answer<R> | undefined> {
+  try {
+    return (await ask(session, question, deadline)).value;
+  } catch (error) {
+    if (isProblemError(error) && error.code === 'not_found') return undefined;
+    throw error;
+  }
 }

@@ -19,10 +19,12 @@ import { sessionOf, type ClientOptions, type EnrolOptions } from './client-optio
 import { Deadline, type CallOptions } from './deadline.ts';
 import { IdentityBook } from './identities.ts';
 import * as keeping from './keeping.ts';
+import { listGrants, type GrantsOptions } from './list-grants.ts';
 import { acknowledge, openWrap, type OpenedWrap, type OpenOptions } from './open-wrap.ts';
 import { bindingKey, bindingTarget, type BindingKey, type BindingPlace, type BindingTarget } from './key-holders.ts';
 import type { Receipt } from './receipts.ts';
 import { NextVersions } from './next-version.ts';
+import type { SecretReaders } from './secret-readers.ts';
 import * as secrets from './secrets.ts';
 import type { BindingSecretName } from './seal-binding-secret.ts';
 import { ask, type Answer, type AskedRoute, type Question } from './ask.ts';
@@ -84,6 +86,14 @@ export class LetterlockClient implements Disposable {
     return this.#book.fetch(id, new Deadline(options));
   }
 
+  /**
+   * Returns those of the given identity ids that the service reports as revoked.
+   * @returns Undefined if the service is too old to report revocations.
+   */
+  async revokedIdentities(ids: readonly string[], options?: CallOptions): Promise<readonly string[] | undefined> {
+    return this.#book.revokedAmong(ids, new Deadline(options));
+  }
+
   /** Verifies a keyset that came by another way, with the same memory of `seq`. @throws IntegrityError */
   verifyKeyset(jws: string, id: string): Keyset {
     checkArguments('verifyKeyset', verifyingKeyset, [jws, id]);
@@ -125,6 +135,24 @@ export class LetterlockClient implements Disposable {
     return this.#secrets.write(options, new Deadline(options));
   }
 
+  /**
+   * Writes a new value for the readers of the latest version, leaving out revoked readers. The client first verifies
+   * that the latest version's writer signed that list, and asks `isWriterAllowed` about the writer.
+   * @throws IntegrityError if the readers cannot be trusted, 'not_found' if there is no version, and as `writeSecret`.
+   */
+  async updateSecret(options: secrets.UpdateSecretOptions): Promise<secrets.RewrittenSecret> {
+    return this.#secrets.update(options, new Deadline(options));
+  }
+
+  /**
+   * Returns the readers and the writer of a version, or undefined if it was never written. The caller needs the `write`
+   * permission. An older service has no route for this, so the client reads the version instead.
+   * @throws 'denied', IntegrityError, and as `readSecret` with an older service.
+   */
+  async secretReaders(path: string, options: secrets.SecretReadersOptions = {}): Promise<SecretReaders | undefined> {
+    return this.#secrets.readers(path, options.ver, new Deadline(options));
+  }
+
   /** Reads one version of a secret, the latest by default, never one below the highest that was seen. @throws 'not_found', 'gone', IntegrityError */
   async readSecret(path: string, options: secrets.ReadSecretOptions = {}): Promise<secrets.ReadSecret> {
     return this.#secrets.read(path, options, new Deadline(options));
@@ -145,8 +173,12 @@ export class LetterlockClient implements Disposable {
     return this.#secrets.destroy(path, ver, new Deadline(options));
   }
 
-  /** Reads the latest version and writes it again, as the next, for its readers and further ones. @throws as read and write */
-  async shareSecret(path: string, options: secrets.ShareSecretOptions): Promise<secrets.WrittenSecret> {
+  /**
+   * Reads the latest version and writes it again as the next version, for its readers and the added ones. Revoked
+   * readers are left out, and listed in `dropped`.
+   * @throws As `readSecret` and `writeSecret`.
+   */
+  async shareSecret(path: string, options: secrets.ShareSecretOptions): Promise<secrets.RewrittenSecret> {
     return this.#secrets.share(path, options, new Deadline(options));
   }
 
@@ -210,9 +242,9 @@ export class LetterlockClient implements Disposable {
     return keeping.refuseKeys(this.#session, options, new Deadline(options));
   }
 
-  /** All grants, for admins. @throws 'denied' */
-  async grants(options?: CallOptions): Promise<readonly Grant[]> {
-    return (await this.#ask({ route: 'grants' }, options)).grants;
+  /** Returns all grants, or those of one grantee, to an admin. The client fetches every page. @throws 'denied' */
+  async grants(options: GrantsOptions = {}): Promise<readonly Grant[]> {
+    return listGrants(this.#session, options.who, new Deadline(options));
   }
 
   /** Whether and why somebody may do something, for admins. @throws 'denied' */

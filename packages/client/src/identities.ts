@@ -1,10 +1,10 @@
 /** Other people's keysets: fetched, verified, and never older than one already seen (docs/protocol.md#3-identity). @module */
 import { verifyKeyset, type Keyset } from '@letterlock/crypto';
-import { translateProblem } from '@letterlock/protocol';
+import { limits, translateProblem } from '@letterlock/protocol';
 import type { Deadline } from './deadline.ts';
 import { IntegrityError, LetterlockError } from './errors.ts';
 import type { SequenceMemory } from './identity.ts';
-import { ask } from './ask.ts';
+import { ask, askIfSupported } from './ask.ts';
 import type { Session } from './session.ts';
 
 /** Keysets kept in memory; the oldest goes first. */
@@ -32,6 +32,29 @@ export class IdentityBook {
     const keyset = this.verify(value.keyset, id, seen);
     this.#keep(keyset);
     return keyset;
+  }
+
+  /** Fetches a keyset, and returns undefined if the service does not know the identity, as after its revocation. */
+  async fetchIfRegistered(id: string, deadline: Deadline): Promise<Keyset | undefined> {
+    try {
+      return await this.fetch(id, deadline);
+    } catch (error) {
+      if (error instanceof LetterlockError && error.code === 'not_found') return undefined;
+      throw error;
+    }
+  }
+
+  /** Returns those of the ids that are revoked, or undefined if the service is too old to report revocations. */
+  async revokedAmong(ids: readonly string[], deadline: Deadline): Promise<readonly string[] | undefined> {
+    const unique = [...new Set(ids)];
+    const revoked: string[] = [];
+    for (let start = 0; start < unique.length; start += limits.idsPerRevocationCheck) {
+      const body = { ids: unique.slice(start, start + limits.idsPerRevocationCheck) };
+      const response = await askIfSupported(this.#session, { route: 'revocations', body }, deadline);
+      if (response === undefined) return undefined;
+      revoked.push(...response.revoked);
+    }
+    return revoked;
   }
 
   /** The keyset in memory if there is one and it has not ended, else a fetched one. */
@@ -78,7 +101,10 @@ export class IdentityBook {
       );
     }
     if (isOver(keyset, this.#session.now())) {
-      throw new IntegrityError('keyset_expired', 'Cannot accept the keyset: it has ended by the local clock');
+      throw new IntegrityError(
+        'keyset_expired',
+        `Cannot accept the keyset of ${id}: it has expired by the local clock`,
+      );
     }
     if (keyset.seq > this.seen(id)) this.#sequences.set(id, keyset.seq);
     return keyset;

@@ -4,6 +4,7 @@ export { isProblemError, type Envelope, type Evidence, type Grant, type ProblemC
 export { endpointsOf, parseAddress, type ServerAddress, type ServiceAddress, type SharedOrigin } from './address.ts';
 export type { OperationOutcome, RunningOperation } from './administration.ts';
 export { LetterlockClient } from './client.ts';
+export { clientFromEnvironment } from './client-from-environment.ts';
 export type { ClientOptions, EnrolOptions } from './client-options.ts';
 export {
   attestationKind,
@@ -38,19 +39,24 @@ export { inspectServer, type ServerInspection, type State } from './inspect-serv
 export { formatKeyFile, KeyFileError, parseKeyFile, type KeyFile, type KeyFileFailure } from './key-file.ts';
 export type { BindingKey, BindingPlace, BindingTarget, KeyHolders, LeftOut } from './key-holders.ts';
 export type { FileKey, KeyRequest, PassKeysOptions, RefuseKeysOptions } from './keeping.ts';
+export type { GrantsOptions } from './list-grants.ts';
 export { storeNext, type NextVersionOptions } from './next-version.ts';
 export type { Claim, OpenedWrap, OpenOptions } from './open-wrap.ts';
 export type { Receipt } from './receipts.ts';
 export { replicasOf, type Resolve } from './replicas.ts';
 export { sealWrap, type SealedWrap, type WrapContent } from './seal-secret.ts';
 export { sealSecret, type SealedSecret, type SecretContent } from './seal-secret.ts';
+export type { SecretReaders } from './secret-readers.ts';
 export type {
   ListedSecret,
   ListSecretsOptions,
   ReadSecret,
   ReadSecretOptions,
+  RewrittenSecret,
+  SecretReadersOptions,
   SecretVersion,
   ShareSecretOptions,
+  UpdateSecretOptions,
   VersionMemory,
   WriteSecretOptions,
   WrittenSecret,

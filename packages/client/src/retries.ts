@@ -28,7 +28,10 @@ const repeatable: Readonly<Partial<Record<RouteName, true>>> = {
   readSecret: true,
   listSecrets: true,
   secretVersions: true,
+  secretReaders: true,
   destroySecret: true,
+  listGrants: true,
+  revocations: true,
   explain: true,
   operation: true,
 };

@@ -41,11 +41,12 @@ export async function sealSecret(
   },
 ): Promise<SealedSecret> {
   checkArguments('sealSecret', functions.sealSecret, [request]);
-  const { to, ver, iat, exp, path } = request;
+  const { ver, iat, exp, path } = request;
+  // An envelope has one slot for each reader, however often the caller names that reader.
+  const to = [...new Map(request.to.map((keyset) => [keyset.id, keyset])).values()];
   if (to.length === 0 || to.length > limits.slotsPerEnvelope) {
-    throw new RangeError(`Cannot write: a secret has 1 to ${limits.slotsPerEnvelope} readers, not ${to.length}`);
+    throw new RangeError(`Cannot write: "to" must name 1 to ${limits.slotsPerEnvelope} readers, not ${to.length}`);
   }
-  if (!Number.isSafeInteger(ver) || ver < 1) throw new RangeError('Cannot write: a version is a positive integer');
   using content = contentWithMetadata('write', request);
   const { envelope, header, eh } = await sealEnvelope({
     header: { kind: 'kv', mode: 'e2e', path, ver, iat, exp, rcp: to.map(({ id }) => `k:${id}`) },

@@ -2,7 +2,7 @@ import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { Deadline } from './deadline.ts';
 import { endpointsOf } from './address.ts';
 import { IdentityBook } from './identities.ts';
-import { rotateIdentity, type Identity } from './identity.ts';
+import { createIdentity, rotateIdentity, verifyKeyset, type Identity } from './identity.ts';
 import { resolveHost } from './replicas.ts';
 import { SecretBook } from './secrets.ts';
 import { Session } from './session.ts';
@@ -282,6 +282,13 @@ describe('the memory of versions', () => {
 });
 
 describe('writeSecret()', () => {
+  test('writes one slot for a reader that is named twice', async () => {
+    const client = server.client(alice);
+    const to = [bob.id, await client.identity(bob.id)];
+    const { header } = await client.writeSecret({ path: newPath(), content: 'one', to });
+    expect(header.rcp).toEqual([`k:${bob.id}`]);
+  });
+
   test.each([
     { name: 'no reader', change: { to: [] } },
     { name: 'more readers than slots', change: { to: 17 } },
@@ -291,7 +298,10 @@ describe('writeSecret()', () => {
   ])('refuses $name before it sends anything', async ({ change }) => {
     const { to, ...rest } = change as { readonly to?: readonly string[] | number };
     const keyset = await server.client(alice).identity(bob.id);
-    const readers = typeof to === 'number' ? Array.from({ length: to }, () => keyset) : (to ?? [keyset]);
+    const readers =
+      typeof to === 'number'
+        ? Array.from({ length: to }, () => createIdentity().keyset!).map((jws) => verifyKeyset(jws))
+        : (to ?? [keyset]);
     await expect(
       server.client(alice).writeSecret({ path: newPath(), content: bytes('one'), to: readers, ...rest }),
     ).rejects.toThrow(expect.objectContaining({ name: 'RangeError' }));

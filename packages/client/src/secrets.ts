@@ -4,12 +4,13 @@ import type { EnvelopeHeader, ListSecretsResponse, SecretVersionsResponse } from
 import { decide } from './check-arguments.ts';
 import type { CallOptions, Deadline } from './deadline.ts';
 import { askForDelivery, openAnswer, openKeyOfAnswer, type Delivered } from './deliveries.ts';
-import { IntegrityError } from './errors.ts';
+import { IntegrityError, LetterlockError } from './errors.ts';
 import type { IdentityBook } from './identities.ts';
 import { NextVersions } from './next-version.ts';
 import { askForReceipt, type Receipt } from './receipts.ts';
 import { sealSecret, type SecretContent } from './seal-secret.ts';
-import { ask } from './ask.ts';
+import { readersOfHeader, verifyReaders, type SecretReaders } from './secret-readers.ts';
+import { ask, askIfSupported } from './ask.ts';
 import type { Session } from './session.ts';
 
 /** Keeps the highest version seen of each path; a Map is one. */
@@ -36,6 +37,25 @@ export interface WrittenSecret {
   readonly receipt: Receipt;
 }
 
+export interface UpdateSecretOptions extends Omit<WriteSecretOptions, 'to'> {
+  /**
+   * Decides whether the writer of the latest version is trusted to have chosen the readers. It is required, because
+   * anyone who may write the path could otherwise add themselves as a reader and receive the next value.
+   */
+  readonly isWriterAllowed: (writerId: string) => boolean;
+}
+
+/** A version that was written for the readers of the version before it. */
+export interface RewrittenSecret extends WrittenSecret {
+  /** The ids of the earlier readers that were left out because they are revoked. */
+  readonly dropped: readonly string[];
+}
+
+export interface SecretReadersOptions extends CallOptions {
+  /** The default is the latest version. */
+  readonly ver?: number | undefined;
+}
+
 export interface ReadSecretOptions extends CallOptions {
   /** Default: the latest. */
   readonly ver?: number | undefined;
@@ -58,6 +78,10 @@ export interface ListedSecret {
   /** The whole path, without a slash at its end. */
   readonly path: string;
   readonly ver: number | undefined;
+  /** Present if the latest version of the secret, or everything in the folder, can no longer be read. */
+  readonly state?: 'EXPIRED' | 'DESTROYED';
+  /** True if the entry has a `state` and an older version of the secret can still be read. */
+  readonly hasOlderVersions?: boolean;
 }
 
 export type SecretVersion = SecretVersionsResponse['items'][number];
@@ -88,13 +112,37 @@ export class SecretBook {
   }
 
   async write(options: WriteSecretOptions, deadline: Deadline): Promise<WrittenSecret> {
-    const { ver, expiresInSeconds } = options;
-    if (expiresInSeconds !== undefined && (!Number.isSafeInteger(expiresInSeconds) || expiresInSeconds < 1)) {
-      throw new RangeError('Cannot write: expiresInSeconds must be a positive integer');
-    }
-    const expiry = (iat: number) => (expiresInSeconds === undefined ? undefined : iat + expiresInSeconds);
+    const { ver } = options;
+    const expiry = expiryAfter(options.expiresInSeconds);
     if (ver !== undefined) return this.#store({ ...options, ver, expiry }, deadline);
     return this.#storeNext(options.path, deadline, (next) => this.#store({ ...options, ver: next, expiry }, deadline));
+  }
+
+  /** Writes a new value for the readers of the latest version. After a concurrent write, it checks the readers again. */
+  async update(options: UpdateSecretOptions, deadline: Deadline): Promise<RewrittenSecret> {
+    const { path, ver } = options;
+    const expiry = expiryAfter(options.expiresInSeconds);
+    const attempt = async (): Promise<RewrittenSecret> => {
+      const latest = await this.#trustedReaders(options, deadline);
+      const { kept, dropped } = await this.#withoutRevoked(latest.readers, deadline);
+      if (kept.length === 0) throw refuseToCopy('readers_revoked', `every reader of version ${latest.ver} is revoked`);
+      // Writing exactly the next version makes the service refuse if someone has changed the readers since.
+      return {
+        ...(await this.#store({ ...options, to: kept, ver: ver ?? latest.ver + 1, expiry }, deadline)),
+        dropped,
+      };
+    };
+    return ver === undefined ? this.#storeNext(path, deadline, attempt) : attempt();
+  }
+
+  async readers(path: string, ver: number | undefined, deadline: Deadline): Promise<SecretReaders | undefined> {
+    const seen = this.#seen.get(path) ?? 0;
+    const response = await askIfSupported(this.#session, { route: 'secretReaders', body: { path, ver } }, deadline);
+    if (response === undefined) return this.#readersByReading(path, ver, deadline);
+    if (response.version === undefined) return undefined;
+    const found = await verifyReaders(path, response.version);
+    checkVersion(found.ver, ver, seen);
+    return found;
   }
 
   async read(path: string, options: ReadSecretOptions, deadline: Deadline): Promise<ReadSecret> {
@@ -123,7 +171,10 @@ export class SecretBook {
     do {
       const question = { route: 'listSecrets', body: { after, path } } as const;
       const { value }: { readonly value: ListSecretsResponse } = await ask(this.#session, question, deadline);
-      listed.push(...value.items.map(({ name, ver }) => ({ path: `${prefix}${name.replace('/', '')}`, ver })));
+      for (const { name, ver, st, older = false } of value.items) {
+        const state = st === undefined ? {} : { state: st, hasOlderVersions: older };
+        listed.push({ path: `${prefix}${name.replace('/', '')}`, ver, ...state });
+      }
       after = value.next;
     } while (after !== undefined);
     // A secret before the folder of its name.
@@ -149,7 +200,7 @@ export class SecretBook {
   }
 
   /** Whoever writes in between is read anew: its content stays the latest, and its readers stay. */
-  async share(path: string, options: ShareSecretOptions, deadline: Deadline): Promise<WrittenSecret> {
+  async share(path: string, options: ShareSecretOptions, deadline: Deadline): Promise<RewrittenSecret> {
     return this.#storeNext(path, deadline, () => this.#shareLatest(path, options, deadline));
   }
 
@@ -157,16 +208,61 @@ export class SecretBook {
     return this.#next.store(path, () => this.#seen.get(path), deadline, store);
   }
 
-  async #shareLatest(path: string, options: ShareSecretOptions, deadline: Deadline): Promise<WrittenSecret> {
+  async #shareLatest(path: string, options: ShareSecretOptions, deadline: Deadline): Promise<RewrittenSecret> {
     const { isWriterAllowed } = options;
     using current = await this.read(path, { isWriterAllowed }, deadline);
     const { header, content, name, type, ver } = current;
-    const readers = header.rcp.filter((entry) => entry.startsWith('k:')).map((entry) => entry.slice('k:'.length));
-    const added = options.with.filter((reader) => !readers.includes(typeof reader === 'string' ? reader : reader.id));
+    const { kept, dropped } = await this.#withoutRevoked(readersOfHeader(header).readers, deadline);
+    // A revoked identity that the caller names explicitly stays in the list, so that the write fails.
+    const readers = new Map<string, string | Keyset>(kept.map((keyset) => [keyset.id, keyset]));
+    for (const reader of options.with) {
+      const id = typeof reader === 'string' ? reader : reader.id;
+      if (!readers.has(id)) readers.set(id, reader);
+    }
     // What its first writer wanted about its end holds for the copy.
     const expiry = () => header.exp;
-    // Awaited here: the content is erased when this function is left.
-    return await this.#store({ path, content, name, type, to: [...readers, ...added], ver: ver + 1, expiry }, deadline);
+    const to = [...readers.values()];
+    return { ...(await this.#store({ path, content, name, type, to, ver: ver + 1, expiry }, deadline)), dropped };
+  }
+
+  /** Fetches the keysets of earlier readers. Each was registered once, so one that is unknown now has been revoked. */
+  async #withoutRevoked(
+    readers: readonly string[],
+    deadline: Deadline,
+  ): Promise<{ readonly kept: readonly Keyset[]; readonly dropped: readonly string[] }> {
+    const keysets = await Promise.all(readers.map((id) => this.#identities.fetchIfRegistered(id, deadline)));
+    return {
+      kept: keysets.filter((keyset) => keyset !== undefined),
+      dropped: readers.filter((_, index) => keysets[index] === undefined),
+    };
+  }
+
+  /** Returns the readers of the latest version if an allowed writer signed them. @throws IntegrityError, 'not_found' */
+  async #trustedReaders({ path, isWriterAllowed }: UpdateSecretOptions, deadline: Deadline): Promise<SecretReaders> {
+    const latest = await this.readers(path, undefined, deadline);
+    if (latest === undefined) throw new LetterlockError('not_found', { detail: 'The secret has no version yet' });
+    const { ver, writer } = latest;
+    if (!latest.isSigned) {
+      throw refuseToCopy(
+        'readers_unsigned',
+        `version ${ver} has expired or was destroyed, so no signature proves them`,
+      );
+    }
+    if (!decide('isWriterAllowed', isWriterAllowed)!(writer)) {
+      throw refuseToCopy('writer_not_allowed', `version ${ver} was written by ${writer}, who is not trusted`);
+    }
+    // A key is often revoked because it was stolen, and the thief may have chosen these readers.
+    const isOwn = writer === this.#session.requireIdentity().id;
+    if (!isOwn && (await this.#identities.fetchIfRegistered(writer, deadline)) === undefined) {
+      throw refuseToCopy('writer_revoked', `version ${ver} was written by ${writer}, who is revoked`);
+    }
+    return latest;
+  }
+
+  /** An older service shows the signed header only to a reader, as part of a delivery. */
+  async #readersByReading(path: string, ver: number | undefined, deadline: Deadline): Promise<SecretReaders> {
+    using read = await this.read(path, { ver }, deadline);
+    return readersOfHeader(read.header);
   }
 
   #store(
@@ -195,12 +291,7 @@ export class SecretBook {
   #acceptor(path: string, asked: number | undefined): (header: EnvelopeHeader) => void {
     const seen = this.#seen.get(path) ?? 0;
     return ({ ver }) => {
-      if (asked !== undefined && ver !== asked)
-        throw new IntegrityError('delivery_other_version', `Cannot accept version ${ver}: asked for was ${asked}`);
-      if (asked === undefined && ver < seen) {
-        const message = `Cannot accept version ${ver} as the latest: version ${seen} was seen before`;
-        throw new IntegrityError('secret_rollback', message);
-      }
+      checkVersion(ver, asked, seen);
       this.#notice(path, ver);
     };
   }
@@ -217,4 +308,26 @@ export class SecretBook {
       });
     }
   }
+}
+
+/** @throws IntegrityError unless the version is the one that was asked for, or is at least the highest one seen. */
+function checkVersion(ver: number, asked: number | undefined, seen: number): void {
+  if (asked !== undefined && ver !== asked)
+    throw new IntegrityError('delivery_other_version', `Cannot accept version ${ver}: asked for was ${asked}`);
+  if (asked === undefined && ver < seen) {
+    const message = `Cannot accept version ${ver} as the latest: version ${seen} was seen before`;
+    throw new IntegrityError('secret_rollback', message);
+  }
+}
+
+/** Returns a function that computes a version's expiry from the time at which the version is written. */
+function expiryAfter(seconds: number | undefined): (iat: number) => number | undefined {
+  if (seconds !== undefined && (!Number.isSafeInteger(seconds) || seconds < 1)) {
+    throw new RangeError('Cannot write: expiresInSeconds must be a positive integer');
+  }
+  return (iat) => (seconds === undefined ? undefined : iat + seconds);
+}
+
+function refuseToCopy(reason: string, why: string): IntegrityError {
+  return new IntegrityError(reason, `Cannot copy the readers: ${why}`);
 }

@@ -104,6 +104,17 @@ export const methods: Readonly<Record<MethodName, Signature>> = {
       expiresInSeconds: optional(kinds.number),
     }),
   },
+  updateSecret: {
+    options: options<Sdk.UpdateSecretOptions>({
+      ...about,
+      ...call,
+      isWriterAllowed: decision,
+      ver: optional(count),
+      expiresInSeconds: optional(kinds.number),
+    }),
+  },
+  secretReaders: { path, options: optional(options<Sdk.SecretReadersOptions>({ ...call, ver: optional(count) })) },
+  revokedIdentities: { ids: kinds.identityIds, options: callOptions },
   readSecret: { path, options: optional(options<Sdk.ReadSecretOptions>({ ...call, ...reading })) },
   listSecrets: { options: optional(options<Sdk.ListSecretsOptions>({ ...call, path: optional(path) })) },
   secretVersions: { path, options: callOptions },
@@ -145,7 +156,7 @@ export const methods: Readonly<Record<MethodName, Signature>> = {
       reason: kinds.keeperRefusal,
     }),
   },
-  grants: { options: callOptions },
+  grants: { options: optional(options<Sdk.GrantsOptions>({ ...call, who: optional(kinds.grantee) })) },
   explain: { request: options<ExplainRequest>({ path, verb: kinds.verb, who: kinds.grantee }), options: callOptions },
   signOperation: { ...anyOperation, options: optional(options({ ...call, expiresInSeconds: nullable(kinds.number) })) },
   cosignOperation: { ...anyOperation, signed: kinds.signedOperation, options: callOptions },
@@ -173,6 +184,7 @@ const sealing: Readonly<Record<'writer' | 'iat', Kind>> = { writer: kinds.identi
 
 export const functions: Readonly<Record<FunctionName, Signature>> = {
   verifyKeyset: { jws: kinds.signedKeyset },
+  clientFromEnvironment: environmentOverrides,
   endpointsOf: { service: kinds.address },
   parseAddress: { text },
   attestationKind: { token: text },
