@@ -8,24 +8,40 @@ import type { Context } from './context.ts';
 import { usage } from './exit-status.ts';
 import { readTextFile } from './files/read-file.ts';
 import { checkTarget, writeWholeFile } from './files/write-file.ts';
-import type { Row } from './output.ts';
+import type { Result, Row } from './output.ts';
 import { required } from './people.ts';
-import { parseDuration } from './time-text.ts';
+import { parseLifetime } from './time-text.ts';
 import type { OptionValues } from './verb.ts';
 
 /** Signs and sends an operation. Prints the rows once it is done, or how many signatures there are and are needed. */
 export async function operate<N extends RunningOperation>(
   context: Context,
+  connected: Connected,
+  operation: Operation<N> & { readonly does: string },
+): Promise<void> {
+  const { result, rows } = await sendOperation(context, connected, operation);
+  context.output.result(result, rows);
+}
+
+/** What a command prints for one operation. */
+export interface OperationReport {
+  readonly result: Result;
+  readonly rows: readonly Row[];
+}
+
+/** Signs and sends an operation, and returns what to print for it. */
+export async function sendOperation<N extends RunningOperation>(
+  context: Context,
   { client }: Connected,
   { name, args, does, rows }: Operation<N> & { readonly does: string },
-): Promise<void> {
+): Promise<OperationReport> {
   const outcome = await context.progress(does, client.operate(name, args, { signal: context.signal }));
-  context.output.result(
-    { ...args, ...outcome },
-    outcome.isDone
+  return {
+    result: { ...args, ...outcome },
+    rows: outcome.isDone
       ? rows
       : [['waiting', `${outcome.have} of ${outcome.k} signatures; further admins run the same command`]],
-  );
+  };
 }
 
 /** What all verbs have that are decided together. */
@@ -53,7 +69,7 @@ export async function decideTogether<N extends RunningOperation>(
   { name, args, rows }: Operation<N>,
 ): Promise<void> {
   const file = required(options.file, '--file', 'where the signatures are kept');
-  const expiresInSeconds = parseDuration(options.for ?? '24h', '--for', { most: lifetimes.operationMaximum });
+  const expiresInSeconds = parseLifetime(options.for ?? '24h', '--for', lifetimes.operationMaximum);
   const before = existsSync(file) ? readSignatures(file) : [];
   checkTarget(file, true);
   using connected = await connect(context);

@@ -4,11 +4,12 @@ import { isProblemError, limits, readWorkloadUri, secretFormOf, workloadSelector
 import { orWarn } from './after-success.ts';
 import type { Context } from './context.ts';
 import { CommandError, explainProblem, usage } from './exit-status.ts';
+import { findRevoked, type RevocationSource } from './revoked-identities.ts';
 import { isIdentityId } from './state/known-identities.ts';
 
 export type PeopleContext = Pick<Context, 'knownIdentities' | 'output' | 'progress' | 'signal'>;
 export interface KeysetSource {
-  readonly client: Pick<LetterlockClient, 'identity'>;
+  readonly client: Pick<LetterlockClient, 'identity'> & Partial<RevocationSource>;
 }
 
 /** Fetches, verifies and remembers the keyset of a name or an id; warns of a name that somebody else has. */
@@ -16,7 +17,12 @@ export async function fetchKeyset(context: PeopleContext, source: KeysetSource, 
   const id = context.knownIdentities.resolve(nameOrId);
   const keyset = await context.progress(
     'Fetching the identity',
-    source.client.identity(id, { signal: context.signal }).catch((error: unknown) => {
+    source.client.identity(id, { signal: context.signal }).catch(async (error: unknown) => {
+      const isUnknown = isProblemError(error) && error.code === 'not_found';
+      if (isUnknown && (await findRevoked(context, source.client, [id])).has(id)) {
+        const next = 'a revocation is final, so its owner must register a new key';
+        throw new CommandError('denied', `Cannot use ${nameAndId(context, id)}: the identity is revoked`, next, error);
+      }
       const unknown = `Cannot find ${nameAndId(context, id)}: no identity is registered here under this id`;
       const next = 'compare the id with its owner, who registers it with "letterlock identity register"';
       throw explainProblem(error, { not_found: ['denied', unknown, next] });

@@ -2,7 +2,7 @@ import { describe, expect, test } from '@jest/globals';
 import { ConnectionError, LetterlockError } from '@letterlock/client';
 import type { Context } from './context.ts';
 import { endingOf } from './exit-status.ts';
-import { explainSecretRefusal } from './refusals.ts';
+import { explainEarlyExpiry, explainSecretRefusal } from './refusals.ts';
 
 const conflict = new LetterlockError('conflict', { members: { ver: 5 } });
 
@@ -29,5 +29,17 @@ describe('explainSecretRefusal()', () => {
   ])('advises what helps after $name', ({ error, status, advice }) => {
     const ending = endingOf(explainSecretRefusal({} as Context, 'team-a/db', error));
     expect(ending).toEqual({ status, line: expect.stringContaining(advice) });
+  });
+});
+
+describe('explainEarlyExpiry()', () => {
+  const refusal = new LetterlockError('bad_envelope', {});
+
+  test('blames a lifetime that was short enough to run out on the way', async () => {
+    await expect(explainEarlyExpiry(Promise.reject(refusal), 2)).rejects.toThrow('its lifetime of 2 s was over');
+  });
+
+  test.each([3600, undefined])('passes the refusal on for the lifetime %s', async (seconds) => {
+    await expect(explainEarlyExpiry(Promise.reject(refusal), seconds)).rejects.toBe(refusal);
   });
 });

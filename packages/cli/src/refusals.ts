@@ -27,6 +27,26 @@ export function explainRefusal(context: Context, action: 'open' | 'revoke' | 're
   return new CommandError('gone', `Cannot ${action}: ${words} (${proof})`, action === 'open' ? next : undefined, error);
 }
 
+/** How far the client's estimate of the service's clock can lag, because the service reports whole seconds. */
+const clockLagSeconds = 2;
+
+/**
+ * Explains the refusal of an envelope whose lifetime ran out on the way. The service gives the same response for every
+ * invalid envelope, so the elapsed time is the only evidence.
+ */
+export async function explainEarlyExpiry<T>(storing: Promise<T>, lifetimeSeconds: number | undefined): Promise<T> {
+  const start = performance.now();
+  try {
+    return await storing;
+  } catch (error) {
+    const elapsedSeconds = (performance.now() - start) / 1000;
+    const isRefused = isProblemError(error) && error.code === 'bad_envelope';
+    if (!isRefused || lifetimeSeconds === undefined || lifetimeSeconds > elapsedSeconds + clockLagSeconds) throw error;
+    const message = `Cannot store the secret: its lifetime of ${lifetimeSeconds} s was over when the service received it`;
+    throw new CommandError('usage', message, 'give a longer --expires', error);
+  }
+}
+
 const again = 'nothing was written: run the command again, when fewer write this secret at the same time';
 
 /** Others were first until the time was over: the service is there, and its address is right. */

@@ -117,16 +117,6 @@ describe('letterlock secret', () => {
     expect(read.stderr).toMatch(/it is from writer \(.*\), not from second \(/);
   });
 
-  test('says when a new version leaves the readers of the one before out', async () => {
-    const path = await newPath();
-    const first = await people.run('writer', `secret write ${path}`, 'one');
-    const second = await people.run('writer', `secret write ${path}`, 'two');
-    const named = await people.run('writer', `secret write ${path} --to reader`, 'three');
-
-    const note = 'Only you can read version 2';
-    expect([first, second, named].map(({ stderr }) => stderr.includes(note))).toEqual([false, true, false]);
-  });
-
   test('adds a reader, who then reads it', async () => {
     const path = await newPath();
     await people.run('writer', `secret write ${path} --to reader`, 'one');

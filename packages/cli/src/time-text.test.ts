@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import { formatDuration, formatTime, parseDuration } from './time-text.ts';
+import { formatDuration, formatTime, parseDuration, parseLifetime } from './time-text.ts';
 
 describe('parseDuration()', () => {
   test.each([
@@ -11,7 +11,7 @@ describe('parseDuration()', () => {
     expect(parseDuration(text, '--for')).toBe(seconds);
   });
 
-  test.each(['5', '', '0s', '-1h', '1.5h', '1 h', '1w', '1h30m', '99999999s', '١h'])('refuses %j', (text) => {
+  test.each(['5', '', '0s', '-1h', '1.5h', '1 h', '1w', '1h30m', '99999999d', '١h'])('refuses %j', (text) => {
     expect(() => parseDuration(text, '--for')).toThrow('Cannot use --for');
   });
 });
@@ -28,6 +28,19 @@ describe('parseDuration() with limits', () => {
     ['1h', 'Cannot use --window: 1h is too long, 15 min is the most'],
   ])('refuses %s in the units of the option', (text, message) => {
     expect(() => parseDuration(text, '--window', limits)).toThrow(message);
+  });
+});
+
+describe('a duration that is out of range', () => {
+  test.each([
+    { text: '0s', says: '0s is too short, 2 s is the least', next: 'give --expires 2s or more' },
+    { text: '-5m', says: '-5m is too short', next: 'give --expires 2s or more' },
+    { text: '1s', says: 'it can expire before the service receives it', next: 'give --expires 2s or more' },
+    { text: '99999999999s', says: 'is too long, 30 days is the most', next: 'give --expires 30d or less' },
+  ])('$text is refused with the cause and a value that works', ({ text, says, next }) => {
+    expect(() => parseLifetime(text, '--expires', 30 * 86_400)).toThrow(
+      expect.objectContaining({ message: expect.stringContaining(says), next }),
+    );
   });
 });
 

@@ -3,19 +3,55 @@ import { usage } from './exit-status.ts';
 
 const unitSeconds = { s: 1, m: 60, h: 3600, d: 86_400 } as const;
 
-/** `90s`, `15m`, `24h`, `7d` as seconds. A bare number is refused: its unit would be a guess. @param o - seconds that are allowed, both ends included. @throws usage */
+/** The longest duration that any option accepts. It keeps every expiry a valid time. */
+const maxSeconds = 9_999_999 * unitSeconds.d;
+
+/**
+ * Converts a duration such as `90s`, `15m`, `24h` or `7d` to seconds. A bare number is refused, because its unit would
+ * be a guess.
+ * @param range - The allowed seconds, including both ends.
+ * @throws A usage error that names the allowed range.
+ */
 export function parseDuration(
   text: string,
   option: string,
-  { least = 1, most = Infinity }: { readonly least?: number; readonly most?: number } = {},
+  { least = 1, most = maxSeconds }: { readonly least?: number; readonly most?: number } = {},
 ): number {
-  const match = /^([1-9]\d{0,6})([smhd])$/.exec(text);
+  const match = /^(-?\d{1,15})([smhd])$/.exec(text);
   if (match === null)
-    throw usage(`Cannot use ${option}: a duration is a number with its unit`, 'write it like 90s, 15m, 24h or 7d');
+    throw usage(
+      `Cannot use ${option}: a duration is a whole number with one unit`,
+      'write it like 90s, 15m, 24h or 7d',
+    );
   const seconds = Number(match[1]) * unitSeconds[match[2] as keyof typeof unitSeconds];
-  if (seconds < least) throw usage(`Cannot use ${option}: ${text} is too short, ${formatDuration(least)} is the least`);
-  if (seconds > most) throw usage(`Cannot use ${option}: ${text} is too long, ${formatDuration(most)} is the most`);
+  if (seconds < least) {
+    const message = `Cannot use ${option}: ${text} is too short, ${formatDuration(least)} is the least`;
+    throw usage(message, `give ${option} ${typeDuration(least)} or more`);
+  }
+  if (seconds > most) {
+    const message = `Cannot use ${option}: ${text} is too long, ${formatDuration(most)} is the most`;
+    throw usage(message, `give ${option} ${typeDuration(most)} or less`);
+  }
   return seconds;
+}
+
+/**
+ * Parses the lifetime of something that is sent to the service. The service counts whole seconds, so a lifetime of one
+ * second is often over on arrival.
+ */
+export function parseLifetime(text: string, option: string, most = maxSeconds): number {
+  const least = 2;
+  if (text === '1s') {
+    const message = `Cannot use ${option}: 1s is too short, because it can expire before the service receives it`;
+    throw usage(message, `give ${option} ${least}s or more`);
+  }
+  return parseDuration(text, option, { least, most });
+}
+
+/** Formats a duration as a user would type it, such as `15m`. */
+function typeDuration(seconds: number): string {
+  const [unit, size] = Object.entries(unitSeconds).findLast(([, each]) => seconds % each === 0)!;
+  return `${seconds / size}${unit}`;
 }
 
 /** Seconds since 1970 as `2026-11-24 11:39:43 UTC`. */

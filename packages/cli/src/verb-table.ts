@@ -59,6 +59,7 @@ export const verbTable: Readonly<Record<string, Readonly<Record<string, VerbEntr
     'secret list': verb('List the secrets below a path', secretFile, 'listSecrets'),
     'secret versions': verb('List the versions of a secret', secretFile, 'listVersions'),
     'secret destroy': verb('Destroy one version of a secret for ever', secretFile, 'destroyVersion'),
+    'secret remove': verb('Destroy all versions of a secret or a folder', () => import('./verbs/secret-remove.ts')),
     'secret share': verb('Add readers to a secret that you can read', secretFile, 'shareSecret'),
     keep: verb('Pass the keys of bindings on to new pods', () => import('./verbs/keep.ts')),
     'keeper manifest': verb(

@@ -43,7 +43,7 @@ describe('adviceFor()', () => {
   });
 
   test.each(['login', 'token', 'auth'])('%s is answered with what stands in its place', (given) => {
-    expect(adviceFor(given)).toMatch(/your key signs each request/);
+    expect(adviceFor(given)).toMatch(/your private key authenticates you/);
   });
 
   test('no slip of the fingers leads to a verb that takes something away', () => {

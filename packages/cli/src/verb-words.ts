@@ -11,6 +11,7 @@ export const destroyingVerbs: ReadonlySet<string> = new Set([
   'seal',
   'revoke',
   'secret destroy',
+  'secret remove',
   'identity revoke',
   'grant delete',
   'trust remove',
@@ -24,8 +25,8 @@ const wordsOfVerb: Readonly<Record<string, string>> = {
     'write put set store save add insert create edit update patch kv-put kv-set kv-patch secrets-set secret-put secret-set secret-add secret-create secret-save secret-store secret-insert secret-edit secret-update secret-patch secret-encrypt secret-wrap',
   'secret list': 'list ls find dir kv-list kv-ls secrets-list secret-ls secret-find',
   'secret versions': 'history versions metadata kv-metadata secret-history secret-metadata secret-log',
-  'secret destroy':
-    'destroy delete del rm remove erase purge unset kv-delete kv-destroy kv-rm secret-delete secret-del secret-rm secret-remove secret-erase secret-purge',
+  'secret destroy': 'destroy delete del rm remove erase purge unset kv-delete kv-destroy kv-rm',
+  'secret remove': 'secret-delete secret-del secret-rm secret-rmdir secret-erase secret-purge',
   'secret share': 'secret-grant secret-allow',
   secret: 'secrets kv',
   wrap: 'encrypt enc send seal-for wrapping',
@@ -91,7 +92,7 @@ export function adviceFor(word: string, group?: string, next?: string): string {
       ? `read "letterlock ${found} --help" first: it takes something away`
       : `did you mean ${found}?`;
   if (group === undefined && unneeded.has(given))
-    return 'there is no login and no token: your key signs each request; make one with "letterlock key generate"';
+    return 'there is no login and no token: your private key authenticates you; make one with "letterlock key generate"';
   const similar = nearest(given, harmlessVerbs(group));
   return similar === undefined
     ? `see "letterlock ${group === undefined ? '' : `${group} `}--help"`

@@ -6,7 +6,7 @@ import { checkTarget, writeWholeFile } from '../files/write-file.ts';
 import { operate } from '../operations.ts';
 import { checkName, fetchKeyset, nameAndId } from '../people.ts';
 import { isIdentityId } from '../state/known-identities.ts';
-import { formatTime, parseDuration } from '../time-text.ts';
+import { formatTime, parseLifetime } from '../time-text.ts';
 import { defineVerb } from '../verb.ts';
 
 export const showIdentity = defineVerb({
@@ -69,7 +69,7 @@ export const admitIdentity = defineVerb({
         'Cannot admit: an id has 43 characters of base64url',
         'its owner reads it from "letterlock key show"',
       );
-    const expiresInSeconds = parseDuration(options.for ?? '24h', '--for', { most: lifetimes.operationMaximum });
+    const expiresInSeconds = parseLifetime(options.for ?? '24h', '--for', lifetimes.operationMaximum);
     if (options.out !== undefined) checkTarget(options.out, options.force);
     using connected = await connect(context);
     if (options.out === undefined) {

@@ -1,4 +1,8 @@
 /** `letterlock trust list` and `identity list`: the pins of this machine. Apart from the verbs that ask a service: without the SDK they start in half the time. @module */
+import type { Context } from '../context.ts';
+import { isCardUri } from '../pkcs11/pkcs11-uri.ts';
+import { describeIdentities, type ListedIdentities } from '../revoked-identities.ts';
+import { sentenceOf } from '../after-success.ts';
 import { formatTime } from '../time-text.ts';
 import { defineVerb } from '../verb.ts';
 
@@ -18,22 +22,57 @@ export const listPins = defineVerb({
 });
 
 export const listNames = defineVerb({
-  description: 'Lists known-identities.json: the service has no directory of names, so a name means what you pinned.',
+  description:
+    'Lists known-identities.json: the service has no directory of names, so a name means what you pinned. ' +
+    'With a pinned service and a key file, it also asks the service which of the identities are revoked, and marks them.',
   examples: { 'letterlock identity list': 'list names and ids' },
   async run(context) {
-    const identities = Object.entries(context.knownIdentities.names())
+    const names = context.knownIdentities.names();
+    const ids = Object.values(names);
+    const described = ids.length === 0 ? undefined : await askForRevocations(context, ids);
+    const identities = Object.entries(names)
       .toSorted(([a], [b]) => (a < b ? -1 : 1))
       .map(([name, id]) => {
         const seen = context.knownIdentities.seen(id);
-        return { name, id, seq: seen?.seq, callsItself: seen?.name };
+        return { name, id, seq: seen?.seq, callsItself: seen?.name, ...described?.mark(id) };
       });
-    context.output.list('identities', identities, ['NAME', 'ID', 'KEYSET', 'CALLS ITSELF'], (identity) => [
+    const hasRevoked = identities.some(({ revoked }) => revoked);
+    const head = ['NAME', 'ID', 'KEYSET', 'CALLS ITSELF', ...(hasRevoked ? ['STATE'] : [])];
+    context.output.list('identities', identities, head, (identity) => [
       identity.name,
       identity.id,
       String(identity.seq ?? '-'),
       identity.callsItself ?? '-',
+      ...(identity.revoked ? ['revoked'] : []),
     ]);
     if (identities.length === 0)
       context.output.note('No name is pinned yet: "letterlock identity show ID --pin NAME".');
   },
 });
+
+/** The list works without a network, so an unreachable service may delay it only briefly. */
+const revocationTimeoutMilliseconds = 3000;
+
+/** Asks the service which identities are revoked, if that needs no card PIN and no first-contact question. */
+async function askForRevocations(context: Context, ids: readonly string[]): Promise<ListedIdentities | undefined> {
+  try {
+    const { addresses, keyPath, trust } = await context.settings();
+    if (addresses.length > 0 && keyPath !== undefined && !isCardUri(keyPath)) {
+      const [{ connect }, { knownServer, readService }] = await Promise.all([
+        import('../connect.ts'),
+        import('../service.ts'),
+      ]);
+      if (trust !== undefined || knownServer(context, await readService(context)) !== undefined) {
+        using connected = await connect(context);
+        return await describeIdentities(context, connected.client, ids, revocationTimeoutMilliseconds);
+      }
+    }
+    context.output.note(
+      'Revoked identities are not marked. That needs a pinned service (--address) and a key file (--key).',
+    );
+  } catch (error) {
+    context.signal.throwIfAborted();
+    context.output.warn(`Revoked identities are not marked. ${sentenceOf(error)}`);
+  }
+  return undefined;
+}

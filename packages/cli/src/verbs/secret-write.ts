@@ -1,6 +1,6 @@
 /** `letterlock secret write`: encrypts the next version of a secret for its readers and stores it. @module */
 import { basename } from 'node:path';
-import { createIdentity, type BindingSecretName } from '@letterlock/client';
+import { createIdentity, type BindingSecretName, type WrittenSecret } from '@letterlock/client';
 import { isProblemError, limits } from '@letterlock/protocol';
 import { noteTransient, orWarn } from '../after-success.ts';
 import { acceptedHolders, explainHolders, parseBindingSecret, registerByBinding, warnOfLeftOut } from '../bindings.ts';
@@ -11,16 +11,19 @@ import { readTextFile } from '../files/read-file.ts';
 import { chooseWitness, templateOption } from '../keeping/choose-witness.ts';
 import { keepBindings, podToWriteTo } from '../keeping/keep-bindings.ts';
 import { clusterOptions } from '../kubernetes/kubectl.ts';
+import { warnAfterWrite, warnBeforeWrite, warnOfDropped } from '../lost-readers.ts';
 import { nameAndId } from '../people.ts';
-import { explainSecretRefusal, workOnSecret } from '../refusals.ts';
+import { explainEarlyExpiry, explainSecretRefusal, workOnSecret } from '../refusals.ts';
+import { writeForSameReaders } from '../same-readers.ts';
 import { checkSecretPath, fetchReaders, parseVersion, readSecret, secretFileOption } from '../secret-options.ts';
 import { eraseValues, readSecretValues } from '../secret-values.ts';
-import { formatDuration, formatTime, parseDuration } from '../time-text.ts';
+import { formatDuration, formatTime, parseLifetime } from '../time-text.ts';
 import { defineVerb, type OptionValues } from '../verb.ts';
 
 const options = {
   '--to <name...>':
     'readers: ids, or names that are pinned here; default: only you. With --binding: its keepers or readers, where they hold the key',
+  '--same-readers': 'write for the readers of the latest version, if you or an identity that is pinned here wrote it',
   ...secretFileOption,
   '--ver <number>': 'the version to write, refused if it is not the highest; default: the next',
   '--expires <duration>': 'how long it can be read, such as 30d; default: for ever',
@@ -42,7 +45,8 @@ type Chosen = OptionValues<typeof options>;
 export const verb = defineVerb({
   description:
     'The secret is encrypted here, once for each reader, and the service cannot read it. A reader also needs a grant with ' +
-    'the verb read; a writer who is no reader cannot read it back. With --binding it is encrypted for the pods of a ' +
+    'the verb read; a writer who is no reader cannot read it back. A new version does not inherit the readers of the last ' +
+    'one unless you give --same-readers; a warning names the readers who lose access. With --binding it is encrypted for the pods of a ' +
     'SecretBinding, and the service holds the key: whoever takes it over can read it, and so can as many admins as unseal, ' +
     'with a copy of its store. Where keepers or readers hold the key, it is encrypted to them alone: those of --to, of your last ' +
     'write, or of the binding as kubectl shows it to you. A writer that the binding lists needs no grant. What the binding opens once has no versions.',
@@ -51,6 +55,7 @@ export const verb = defineVerb({
   examples: {
     'letterlock secret write team-a/db/password --to alice bob --file password.txt':
       'write the next version for two readers',
+    'letterlock secret write team-a/db/password --same-readers': 'type a new value, and keep the readers',
     'pass show db | letterlock secret write team-a/db/password --to bob --ver 4 --quiet':
       'write version 4 or nothing; print only the version',
     'letterlock secret write db --binding shop/orders-db --from-env-file db.env --generate password:32':
@@ -67,39 +72,53 @@ export const verb = defineVerb({
     }
     refuseTogether(chosen, ofBindings, 'a path');
     if (chosen.waitForPods) throw usage('Cannot write: --wait-for-pods does not go with a path', 'give --binding too');
-    const path = checkSecretPath(given);
-    const { file, type } = chosen;
-    const name = chosen.name ?? (file === undefined || file === '-' ? undefined : basename(file));
-    const about = {
-      path,
-      ver: chosen.ver === undefined ? undefined : parseVersion(chosen.ver),
-      expiresInSeconds: chosen.expires === undefined ? undefined : parseDuration(chosen.expires, '--expires'),
-      name,
-      type,
-    };
-    using connected = await connect(context);
-    // Absent, not empty, when the option is not given.
-    const names = chosen.to ?? [connected.identity.id];
-    const to = await fetchReaders(context, connected, names);
-    using content = await readSecret(context, file);
-    const storing = connected.client.writeSecret({ ...about, to, content, signal: context.signal });
-    const { ver, header, envelopeHash, receipt } = await workOnSecret(context, path, 'Storing', storing);
-    context.output.result(
-      { path, ver, to: to.map(({ id }) => id), expiresAt: header.exp, envelopeHash, receipt: receipt.jws },
-      [
-        ['version', String(ver)],
-        ['path', path],
-        ['for', to.map(({ id }) => nameAndId(context, id))],
-        ['expires', header.exp === undefined ? 'never' : formatTime(header.exp)],
-      ],
-    );
-    if (chosen.to === undefined && ver > 1)
-      context.output.note(
-        `Only you can read version ${ver}, whoever could read those before. Add readers with: letterlock secret share ${path} --with NAME`,
-      );
-    noteTransient(context, connected.client);
+    return writeToPath(context, checkSecretPath(given), chosen);
   },
 });
+
+async function writeToPath(context: Context, path: string, chosen: Chosen): Promise<void> {
+  if (chosen.sameReaders) refuseTogether(chosen, ['to'], '--same-readers');
+  const { file, type } = chosen;
+  const isFromInput = file === undefined || file === '-';
+  const about = {
+    path,
+    ver: chosen.ver === undefined ? undefined : parseVersion(chosen.ver),
+    expiresInSeconds: chosen.expires === undefined ? undefined : parseLifetime(chosen.expires, '--expires'),
+    name: chosen.name ?? (isFromInput ? undefined : basename(file)),
+    type,
+    signal: context.signal,
+  };
+  const store = <T>(storing: Promise<T>): Promise<T> =>
+    workOnSecret(context, path, 'Storing', explainEarlyExpiry(storing, about.expiresInSeconds));
+  using connected = await connect(context);
+  if (chosen.sameReaders) {
+    using content = await readSecret(context, file);
+    const written = await store(writeForSameReaders(context, connected, { ...about, content }));
+    showWritten(context, written, written.dropped);
+  } else {
+    const to = await fetchReaders(context, connected, chosen.to ?? [connected.identity.id]);
+    const write = { path, readers: to.map(({ id }) => id), isDefault: chosen.to === undefined };
+    const compared = await warnBeforeWrite(context, connected, write, isFromInput && context.terminal.isInteractive);
+    using content = await readSecret(context, file);
+    const written = await store(connected.client.writeSecret({ ...about, to, content }));
+    showWritten(context, written, []);
+    await warnAfterWrite(context, connected, write, compared, written.ver);
+  }
+  noteTransient(context, connected.client);
+}
+
+function showWritten(context: Context, written: WrittenSecret, dropped: readonly string[]): void {
+  const { path, ver, header, envelopeHash, receipt } = written;
+  const to = header.rcp.map((entry) => entry.slice('k:'.length));
+  const left = dropped.length === 0 ? {} : { dropped };
+  context.output.result({ path, ver, to, ...left, expiresAt: header.exp, envelopeHash, receipt: receipt.jws }, [
+    ['version', String(ver)],
+    ['path', path],
+    ['for', to.map((id) => nameAndId(context, id))],
+    ['expires', header.exp === undefined ? 'never' : formatTime(header.exp)],
+  ]);
+  warnOfDropped(context, dropped);
+}
 
 /** Writes for a SecretBinding: by a key that it lists, or by a pod's token where it lists `factor: Token`. */
 async function writeToBinding(context: Context, place: BindingSecretName, chosen: Chosen, ver?: number): Promise<void> {
@@ -183,7 +202,7 @@ function explainWriting(
 }
 
 /** Options that say nothing about the secret of a binding, and those that speak of nothing else. */
-const ofPaths = ['file', 'expires', 'name', 'type'] as const satisfies readonly (keyof Chosen)[];
+const ofPaths = ['file', 'expires', 'name', 'type', 'sameReaders'] as const satisfies readonly (keyof Chosen)[];
 const ofBindings = [
   'generate',
   'fromFile',

@@ -11,7 +11,8 @@ import { noteTransient } from '../after-success.ts';
 import { fetchKeyset, nameAndId, noticeKeyset, required } from '../people.ts';
 import { readSecret, secretFileOption } from '../secret-options.ts';
 import { holdReceipt, readInstanceKey, receiptText } from '../receipts.ts';
-import { formatDuration, formatTime, parseDuration } from '../time-text.ts';
+import { explainEarlyExpiry } from '../refusals.ts';
+import { formatDuration, formatTime, parseDuration, parseLifetime } from '../time-text.ts';
 import { defineVerb, type OptionValues } from '../verb.ts';
 
 const options = {
@@ -65,7 +66,8 @@ export const verb = defineVerb({
     const instanceKey = isProofWanted ? await readInstanceKey(connected, signal) : undefined;
     using content = await readSecret(context, given.file);
     using receipt = given.receipt === undefined ? undefined : holdReceipt(given.receipt, given.force);
-    const stored = await context.progress('Storing', client.wrap({ ...about, content, to: recipient, signal }));
+    const storing = client.wrap({ ...about, content, to: recipient, signal });
+    const stored = await context.progress('Storing', explainEarlyExpiry(storing, about.expiresInSeconds));
     const proof = instanceKey === undefined ? undefined : { receipt: stored.receipt.jws, instanceKey };
     const expiresAt = stored.receipt.at + about.expiresInSeconds;
     context.output.result(
@@ -133,7 +135,7 @@ function aboutOf(path: string, { expires, window, file, name: givenName, type }:
   const name = givenName ?? (file === undefined || file === '-' ? undefined : basename(file));
   return {
     path,
-    expiresInSeconds: parseDuration(expires ?? '24h', '--expires', { most: lifetimes.onceMaximum }),
+    expiresInSeconds: parseLifetime(expires ?? '24h', '--expires', lifetimes.onceMaximum),
     windowSeconds: parseDuration(window ?? '60s', '--window', {
       least: lifetimes.windowMinimum,
       most: lifetimes.windowMaximum,
