@@ -57,7 +57,7 @@ describe('storiesOutsideCi', () => {
 describe('selectLanes()', () => {
   test('keeps the chosen stories in order and drops lanes without any', () => {
     expect(selectLanes((story) => ['14-keepers', '05-attacks'].includes(story))).toEqual([
-      { name: 'delivery', nodeCount: 1, stories: ['05-attacks', '14-keepers'] },
+      { name: 'delivery', nodeCount: 1, stories: ['14-keepers', '05-attacks'] },
     ]);
   });
 });

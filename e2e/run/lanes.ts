@@ -24,7 +24,8 @@ export const lanes: readonly Lane[] = [
   {
     name: 'delivery',
     nodeCount: 1,
-    stories: ['03-deliver', '05-attacks', '14-keepers', '07-outages', '11-neighbours'],
+    // 05-attacks deletes the webhook, so it must be the last story on the shared installation.
+    stories: ['03-deliver', '14-keepers', '07-outages', '05-attacks', '11-neighbours'],
   },
   {
     name: 'lifecycle',
