@@ -4,6 +4,9 @@ import { createServer, type IncomingMessage, type Server, type ServerResponse } 
 import { basename, dirname, join } from 'node:path';
 import {
   applicationVariables,
+  discardUnreadBody,
+  getDeclaredBytes,
+  hasUnreadBody,
   ProblemError,
   toProblemDocument,
   isProblemError,
@@ -48,10 +51,14 @@ const tokenHeader = 'letterlock-writer-token';
 export async function openSocket(path: string, routes: readonly SocketRoute[], log: Log): Promise<Server> {
   const fresh = join(dirname(path), `..${basename(path)}`);
   for (const each of [path, fresh]) rmSync(each, { force: true });
+  const accept = (request: IncomingMessage, response: ServerResponse): void =>
+    void answer(routes, request, response, log);
   const server = createServer(
     { maxHeaderSize: 16_384, requestTimeout: requestMilliseconds, headersTimeout: 10_000, keepAliveTimeout: 5000 },
-    (request, response) => void answer(routes, request, response, log),
+    accept,
   );
+  // Without this listener Node would send `100 Continue` before the head has been checked.
+  server.on('checkContinue', accept);
   server.maxConnections = 64;
   const { promise, resolve, reject } = Promise.withResolvers<void>();
   server.once('error', reject);
@@ -80,7 +87,7 @@ async function answer(
   try {
     const { run, segments } = find(routes, request);
     const writerToken = tokenOf(request);
-    const body = await bodyOf(request);
+    const body = await bodyOf(request, response);
     try {
       send(
         response,
@@ -101,7 +108,6 @@ async function answer(
     const problem = problemOf(error);
     log[problem.code === 'internal' ? 'error' : 'warn']('Refused a request on the socket', errorFacts(error));
     const document = toProblemDocument(problem);
-    if (!request.complete) response.setHeader('connection', 'close');
     send(response, {
       status: document.status,
       type: 'application/problem+json',
@@ -137,21 +143,19 @@ function tokenOf({ rawHeaders }: IncomingMessage): string | undefined {
   return token;
 }
 
-async function bodyOf(request: IncomingMessage): Promise<Buffer> {
+async function bodyOf(request: IncomingMessage, response: ServerResponse): Promise<Buffer> {
+  if (getDeclaredBytes(request) > bodyLimitBytes) throw createTooLargeError();
   if (request.method !== 'PUT') return Buffer.alloc(0);
   if (request.headers['content-encoding'] !== undefined) throw new ProblemError('unsupported_media');
+  if (request.headers.expect !== undefined) response.writeContinue();
   const chunks: Buffer[] = [];
   let length = 0;
   try {
-    for await (const chunk of request as AsyncIterable<Buffer>) {
+    // The request must outlive an error here, so that the rest of its body can be discarded.
+    for await (const chunk of request.iterator({ destroyOnReturn: false }) as AsyncIterable<Buffer>) {
       length += chunk.length;
       chunks.push(chunk);
-      if (length > bodyLimitBytes) {
-        throw new ProblemError('too_large', {
-          reason: 'TooLarge',
-          detail: `The body is longer than ${bodyLimitBytes} bytes`,
-        });
-      }
+      if (length > bodyLimitBytes) throw createTooLargeError();
     }
     return Buffer.concat(chunks);
   } finally {
@@ -159,7 +163,18 @@ async function bodyOf(request: IncomingMessage): Promise<Buffer> {
   }
 }
 
+function createTooLargeError(): ProblemError {
+  return new ProblemError('too_large', {
+    reason: 'TooLarge',
+    detail: `The body is longer than ${bodyLimitBytes} bytes`,
+  });
+}
+
 function send(response: ServerResponse, { status, type, body }: SocketAnswer): void {
+  if (hasUnreadBody(response.req)) {
+    discardUnreadBody(response.req);
+    response.setHeader('connection', 'close');
+  }
   const bytes = typeof body === 'string' ? Buffer.from(body) : body;
   response.writeHead(status, { 'content-type': type, 'content-length': bytes.length, 'cache-control': 'no-store' });
   response.end(bytes, () => {

@@ -26,5 +26,6 @@ export * from './registry.ts';
 export * from './routes.ts';
 export * from './shape.ts';
 export * from './unknown-variables.ts';
+export * from './unread-body.ts';
 export * from './utf8-text.ts';
 export * from './workload.ts';

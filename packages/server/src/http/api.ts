@@ -31,6 +31,11 @@ export interface Refusal {
 export interface Api {
   /** Before the body is read. @throws 'sealed', 'uninitialised' */
   readonly admit: (name: RouteName) => void;
+  /**
+   * Does the check of `admit` for a listener in another thread. It costs a message, so the listener calls it only when
+   * it has to wait for a body.
+   */
+  readonly admitRemotely?: (name: RouteName) => Promise<void>;
   /** @throws what the route throws */
   readonly answer: (name: RouteName, request: ApiRequest) => Promise<ApiAnswer>;
   /** To be told of everything that is refused. @returns `excess`: what to answer instead, to an address that fails too often */

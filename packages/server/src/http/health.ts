@@ -2,7 +2,14 @@
 import { randomUUID } from 'node:crypto';
 import { createServer, type Server } from 'node:http';
 import express, { type ErrorRequestHandler, type RequestHandler, type Response } from 'express';
-import { limits, ProblemError, toProblemDocument } from '@letterlock/protocol';
+import {
+  discardUnreadBody,
+  getDeclaredBytes,
+  hasUnreadBody,
+  limits,
+  ProblemError,
+  toProblemDocument,
+} from '@letterlock/protocol';
 import type { Logger } from 'pino';
 import { limitAnswers } from './limit-memory.ts';
 import { shareConnections } from './share-connections.ts';
@@ -36,6 +43,7 @@ export function createHealthServer(sources: HealthSources): Server {
     limitAnswer(response, request.socket, answerBytes);
     if (!request.socket.destroyed) next();
   });
+  application.use(ignoreBody);
   application.use(refuseQuery);
   application
     .route('/livez')
@@ -69,9 +77,20 @@ export function createHealthServer(sources: HealthSources): Server {
     },
     application,
   );
+  // No route reads a body, so Node must not ask for one with `100 Continue`.
+  server.on('checkContinue', application);
   shareConnections(server, mostConnections);
   return server;
 }
+
+const ignoreBody: RequestHandler = (request, response, next) => {
+  if (hasUnreadBody(request)) {
+    discardUnreadBody(request);
+    response.set('Connection', 'close');
+  }
+  const isTooLarge = getDeclaredBytes(request) > limits.bodyBytes;
+  next(isTooLarge ? new ProblemError('too_large', { detail: 'The health listener accepts no body' }) : undefined);
+};
 
 const refuseQuery: RequestHandler = (request, _response, next) => {
   next(request.url.includes('?') ? new ProblemError('bad_request', { detail: 'No query is taken here' }) : undefined);

@@ -1,12 +1,15 @@
 import { once } from 'node:events';
+import type { IncomingMessage } from 'node:http';
 import type { Server } from 'node:https';
 import type { AddressInfo } from 'node:net';
+import { connect as connectTls } from 'node:tls';
 import { gzipSync } from 'node:zlib';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { defaultInjectionSettings, type BindingPlace, type InjectionSettings } from '@letterlock/core';
 import { certificatePem, createSelfSignedCertificate, generateSigningKey } from '@letterlock/crypto';
 import { pino } from 'pino';
 import { RawConnection, type RawAnswer } from '../testing/raw-connection.ts';
+import { exchangeRawHttp, unreadBodyCases } from '../testing/unread-body-cases.ts';
 import { defaultTimeouts, type ListenerTimeouts } from './listener-settings.ts';
 import { createWebhookListener, reviewLimitBytes, type AdmissionOutcome } from './webhook-listener.ts';
 
@@ -280,6 +283,32 @@ describe('the webhook', () => {
     connection.send('1\r\n \r\n0\r\n\r\n');
     expect((await connection.receive()).status).toBe(413);
     connection.socket.destroy();
+  });
+
+  const requestStart = 'POST /v1/admission/pod HTTP/1.1\r\nHost: a\r\nContent-Type: application/json\r\n';
+
+  test.each(unreadBodyCases(reviewLimitBytes))('sends 413 to a client that $name', async ({ headers, createBody }) => {
+    const socket = connectTls({ host: '127.0.0.1', port: listening.port, rejectUnauthorized: false });
+    expect(await exchangeRawHttp(socket, `${requestStart}${headers}\r\n`, createBody())).toMatch(/^HTTP\/1\.1 413 /);
+  });
+
+  test('sends 100 Continue for an acceptable head', async () => {
+    const connection = await RawConnection.open(listening.port);
+    const continued = once(connection.socket, 'data');
+    connection.send(`${requestStart}Expect: 100-continue\r\nContent-Length: ${body.length}\r\n\r\n`);
+    expect(String((await continued)[0])).toBe('HTTP/1.1 100 Continue\r\n\r\n');
+    connection.send(body);
+    expect((await connection.receive()).status).toBe(200);
+    connection.close();
+  });
+
+  test('releases a refused request when its client leaves in the middle of the body', async () => {
+    const connection = await RawConnection.open(listening.port);
+    const received = once(listening.server, 'request');
+    connection.send(`${requestStart}Content-Length: 10000000000\r\n\r\n`);
+    const [request] = (await received) as [IncomingMessage];
+    await new Promise((resolve) => request.once('close', resolve));
+    expect(request.complete).toBe(false);
   });
 
   test('a review of almost 8 MiB is answered', async () => {

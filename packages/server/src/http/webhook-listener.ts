@@ -10,7 +10,15 @@ import {
   type AdmissionRequest,
   type InjectionWorld,
 } from '@letterlock/core';
-import { isJsonType, isProblemError, ProblemError, toProblemDocument } from '@letterlock/protocol';
+import {
+  discardUnreadBody,
+  getDeclaredBytes,
+  hasUnreadBody,
+  isJsonType,
+  isProblemError,
+  ProblemError,
+  toProblemDocument,
+} from '@letterlock/protocol';
 import type { Logger } from 'pino';
 import { serverOptions, type ListenerTimeouts } from './listener-settings.ts';
 import { limitAnswers, limitBodies } from './limit-memory.ts';
@@ -53,13 +61,16 @@ export function createWebhookListener(options: WebhookListenerOptions): Server {
   const { timeouts } = options;
   const limitBody = limitBodies(timeouts.unfinishedBytes);
   const limitAnswer = limitAnswers(timeouts.unreadBytes, timeouts.answerMilliseconds);
-  const server = createServer({ ...serverOptions(options), maxHeaderSize: headersLimitBytes }, (request, response) => {
+  const accept = (request: IncomingMessage, response: ServerResponse): void => {
     limitBody(request);
     answer(request, response, options).then(
       (length) => limitAnswer(response, request.socket, length),
       () => response.destroy(),
     );
-  });
+  };
+  const server = createServer({ ...serverOptions(options), maxHeaderSize: headersLimitBytes }, accept);
+  // Without this listener Node would send `100 Continue` before the head has been checked.
+  server.on('checkContinue', accept);
   shareConnections(server, mostConnections);
   return server;
 }
@@ -77,6 +88,7 @@ async function answer(
   let isLast = false;
   try {
     const entry = entryOf(request);
+    if (request.headers.expect !== undefined) response.writeContinue();
     const review = readAdmissionReview(parse(await receive(request)));
     const { response: answered, decision } = await decide(review, entry, options);
     outcome = decision.do;
@@ -90,8 +102,7 @@ async function answer(
     const problem = toProblemDocument(error, `urn:uuid:${requestId}`);
     ({ status } = problem);
     document = problem;
-    // What is left of the request is only discarded.
-    request.resume();
+    if (hasUnreadBody(request)) discardUnreadBody(request);
     isLast = true;
     const reason = isProblemError(error) ? error.reason : undefined;
     if (status === 500) options.log.error({ requestId, error }, 'An admission review failed');
@@ -146,7 +157,7 @@ function entryOf(request: IncomingMessage): Entry {
   if (request.headers['content-encoding'] !== undefined || !isJsonType(request.headers['content-type'])) {
     throw new ProblemError('unsupported_media', { reason: 'content_type' });
   }
-  if (Number(request.headers['content-length'] ?? 0) > reviewLimitBytes) throw tooLarge();
+  if (getDeclaredBytes(request) > reviewLimitBytes) throw tooLarge();
   return { isNamespaceAsking, patienceMilliseconds: Math.min(patienceMilliseconds, (seconds * 1000) / 2) };
 }
 

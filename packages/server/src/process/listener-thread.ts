@@ -38,8 +38,9 @@ function readProof(proof: string | undefined): ParsedJws | undefined {
 }
 
 const api: Api = {
-  // Only the service knows: while it is sealed it refuses the request with its body.
+  // Only the service's thread knows whether it is sealed, and it checks that again in `answer`.
   admit: () => undefined,
+  admitRemotely: (name) => service.ask('admit', name),
   async answer(name, { received, body, segments }) {
     const { channel } = received;
     const { listener: by, remoteAddress, signedInAs } = channel;

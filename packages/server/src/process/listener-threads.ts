@@ -117,6 +117,7 @@ function functionsOf(api: SharedApi, log: ListenerLog) {
       const { excess, nonce } = await api.refuse(refusal);
       return { excess: excess && portable(excess), nonce };
     },
+    admit: api.admit,
     keyOf: api.keyOf,
     answered: api.metrics.answered,
     connectionRefused: api.metrics.connectionRefused,

@@ -1,0 +1,75 @@
+/**
+ * Lets the HTTP listeners of the server and the agent respond before a request's body has arrived.
+ *
+ * Closing a socket that has unread data resets the connection, and a client that sends its whole body before it reads
+ * would then never see the response. The connection is therefore closed in stages.
+ * @source RFC 9112 §9.6
+ * @module
+ */
+
+/** The parts of Node's `net.Socket` that are needed here. This package does not depend on Node's types. */
+interface ServerSocket {
+  destroySoon: () => void;
+  end(): unknown;
+  setTimeout(milliseconds: number): unknown;
+  once(event: 'close', listener: () => void): unknown;
+  off(event: 'close', listener: () => void): unknown;
+}
+
+/** The parts of Node's `http.IncomingMessage` that are needed here. */
+interface ServerRequest {
+  readonly headers: {
+    readonly 'content-length'?: string | undefined;
+    readonly 'transfer-encoding'?: string | undefined;
+  };
+  readonly complete: boolean;
+  readonly destroyed: boolean;
+  readonly socket: ServerSocket;
+  resume(): unknown;
+  destroy(): unknown;
+  removeAllListeners(event: 'data'): unknown;
+  once(event: 'end', listener: () => void): unknown;
+}
+
+/** How long a closing connection may be silent. The listener's request timeout limits one that keeps sending. */
+const closingIdleMilliseconds = 5000;
+
+/** Returns the request's `Content-Length`, or 0 if it has none. */
+export function getDeclaredBytes({ headers }: Pick<ServerRequest, 'headers'>): number {
+  return Number(headers['content-length'] ?? 0);
+}
+
+/** Returns whether more of the body may arrive. `complete` alone is also false just after the head of a bodiless request. */
+export function hasUnreadBody(request: ServerRequest): boolean {
+  const hasBody = request.headers['transfer-encoding'] !== undefined || getDeclaredBytes(request) > 0;
+  return hasBody && !request.complete && !request.destroyed;
+}
+
+/**
+ * Discards the rest of a body without storing it. Call this before sending the response. If the response closes the
+ * connection, only the sending side closes at first; the socket keeps reading until the body ends, the client closes,
+ * or a timeout passes.
+ */
+export function discardUnreadBody(request: ServerRequest): void {
+  const { socket } = request;
+  // The socket's own property may still be that of an earlier, pipelined request.
+  const { destroySoon } = Object.getPrototypeOf(socket) as ServerSocket;
+  let isClosing = false;
+  const closeSendingSide = (): void => {
+    isClosing = true;
+    socket.end();
+    socket.setTimeout(closingIdleMilliseconds);
+  };
+  // Node calls this method once the last response of a connection has been written.
+  socket.destroySoon = closeSendingSide;
+  // Node no longer destroys a request after its response, so the listeners that count its memory would wait forever.
+  const abandon = (): void => void request.destroy();
+  socket.once('close', abandon);
+  request.once('end', () => {
+    socket.off('close', abandon);
+    if (socket.destroySoon === closeSendingSide) socket.destroySoon = destroySoon;
+    if (isClosing) socket.destroySoon();
+  });
+  request.removeAllListeners('data');
+  request.resume();
+}
