@@ -73,7 +73,7 @@ describe('input files (3.9-1)', () => {
   test.each([
     { name: 'a missing file', file: 'nothing.pem', message: /nothing\.pem does not exist/ },
     { name: 'a folder', file: 'folder', message: /folder is a folder/ },
-    { name: 'a named pipe', file: 'fifo', message: /fifo is a named pipe/ },
+    { name: 'a named pipe without a writer', file: 'fifo', message: /fifo is an empty pipe/ },
     { name: '/dev/zero', file: '/dev/zero', message: /\/dev\/zero is a device/ },
     { name: 'more than the limit', file: 'long', message: /longer than 524288 bytes/ },
   ])('refuses $name', async ({ file, message }) => {

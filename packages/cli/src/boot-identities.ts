@@ -1,5 +1,6 @@
 /** Who vouches for the process that asks for a share: the pinned cluster or static identities, or a person who read its boot fingerprint. @module */
 import { attestationKind, readBootStatement, type Boot } from '@letterlock/client';
+import { suggest } from './advice.ts';
 import {
   attestByCluster,
   describeAttestation,
@@ -9,6 +10,7 @@ import {
 import type { Context } from './context.ts';
 import { CommandError } from './exit-status.ts';
 import { confirm } from './prompt.ts';
+import { storeOrWarn } from './state/own-folder.ts';
 
 /** What a run knows about the processes that it will meet, collected once: what is pinned meanwhile does not change the question. */
 export interface BootKnowledge {
@@ -61,7 +63,7 @@ export async function vouch(
     if (isVouched) {
       context.output.note(
         isOfCluster
-          ? 'A cluster attests this process, and none is pinned: its boot fingerprint is what was compared. Pin it: letterlock trust cluster'
+          ? `A cluster attests this process, and none is pinned: its boot fingerprint is what was compared. Pin it: ${suggest('trust cluster')}`
           : 'Nothing attests this process: its boot fingerprint is what was compared.',
       );
       return true;
@@ -72,7 +74,7 @@ export async function vouch(
         ...asksFor(shown),
         `${isOfCluster ? 'A cluster attests it that is not pinned' : 'Nothing attests it'}: ${compare}`,
       ],
-      isOfCluster ? `pin the cluster: "letterlock trust cluster"; or ${byHand}` : byHand,
+      isOfCluster ? `pin the cluster: "${suggest('trust cluster')}"; or ${byHand}` : byHand,
     );
   }
   if (pinned.includes(identity)) return true;
@@ -89,7 +91,13 @@ export async function vouch(
       ],
       'give the fingerprint of its static identity with --trust-boot, or its boot fingerprint from the log with --boot',
     ));
-  if (isAccepted) pinBootIdentities(context, knowledge.fingerprint, [identity]);
+  if (isAccepted) {
+    storeOrWarn(
+      (text) => context.output.warn(text),
+      'The static identity is accepted for this command only',
+      () => pinBootIdentities(context, knowledge.fingerprint, [identity]),
+    );
+  }
   return isAccepted;
 }
 
@@ -109,7 +117,7 @@ export function attestedIdentity(
     throw new CommandError(
       'integrity',
       'Cannot trust the process: nothing attests it, and the static identities of this service are known',
-      'an impostor would look like this: ask who runs it; if attestation was switched off on purpose, "letterlock trust remove" and pin again',
+      `an impostor would look like this: ask who runs it; if attestation was switched off on purpose, "${suggest('trust remove')}" and pin again`,
     );
   }
   const identity = readBootStatement(shown.token, shown, context.now());
@@ -119,7 +127,7 @@ export function attestedIdentity(
   throw new CommandError(
     'integrity',
     `Cannot trust the process: its static identity is ANOTHER one: it is ${identity}, expected was ${other.join(' or ')}`,
-    'an impostor would look like this: compare with who runs it; if a replica was added: letterlock trust add --boot-identity FINGERPRINT',
+    `an impostor would look like this: compare with who runs it; if a replica was added: ${suggest('trust add --boot-identity FINGERPRINT')}`,
   );
 }
 

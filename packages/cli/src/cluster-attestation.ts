@@ -4,6 +4,7 @@
  */
 import { readClusterToken, TrustError, type AttestedPod, type Boot } from '@letterlock/client';
 import { readClusterKeys, type ClusterKey } from '@letterlock/crypto';
+import { suggest } from './advice.ts';
 import type { Context } from './context.ts';
 import { CommandError } from './exit-status.ts';
 import { isLogged, read, readLog, type Kubectl } from './kubernetes/kubectl.ts';
@@ -36,14 +37,14 @@ export async function attestByCluster(
     throw new CommandError(
       'integrity',
       'Cannot trust the process: nothing attests it, and the cluster of this service is pinned',
-      'an impostor would look like this: ask who runs it; if attestation was switched off on purpose, "letterlock trust remove" and pin again',
+      `an impostor would look like this: ask who runs it; if attestation was switched off on purpose, "${suggest('trust remove')}" and pin again`,
     );
   }
   const keys = kubectl === undefined ? readClusterKeys({ keys: pin.keys }) : await liveKeys(kubectl, pin);
   const pod = readWith(keys, pin, token, shown, context.now());
   if (kubectl === undefined) return { pod, checked: undefined };
   if (pin.keys.every(({ kid }) => kid !== pod.kid))
-    context.output.note('The cluster signs with a key that is not pinned; renew the pins: letterlock trust cluster');
+    context.output.note(`The cluster signs with a key that is not pinned; renew the pins: ${suggest('trust cluster')}`);
   return { pod, checked: await checkServerPod(kubectl, pod, boot, pin) };
 }
 
@@ -88,7 +89,7 @@ function readWith(
     throw new CommandError(
       'integrity',
       error.message,
-      "an impostor would look like this: ask who runs it; after a change of the cluster's keys: letterlock trust cluster",
+      `an impostor would look like this: ask who runs it; after a change of the cluster's keys: ${suggest('trust cluster')}`,
       error,
     );
   }
@@ -141,7 +142,7 @@ function rightImageOf(
   throw refused(
     name,
     `its image is ${image}, which is not pinned`,
-    'if that is the release that was rolled out: letterlock trust cluster, with all digests of it as --image',
+    `if that is the release that was rolled out: ${suggest('trust cluster')}, with all digests of it as --image`,
   );
 }
 

@@ -7,13 +7,17 @@ import {
   type ServerInspection,
   type Warning,
 } from '@letterlock/client';
+import { suggest } from './advice.ts';
 import type { Context } from './context.ts';
 import { CommandError, fixUnknownAddress, usage } from './exit-status.ts';
 import { readKeyFile } from './files/key-file.ts';
+import { isPipePath } from './given.ts';
 import { isCardUri } from './pkcs11/pkcs11-uri.ts';
 import { confirm } from './prompt.ts';
 import { knownServer, readService, type Service } from './service.ts';
 import { isIdentityId } from './state/known-identities.ts';
+import { storeOrWarn } from './state/own-folder.ts';
+import type { Seen } from './state/seen-file.ts';
 import { formatTime } from './time-text.ts';
 
 export interface Connected extends Disposable {
@@ -37,10 +41,28 @@ export async function connect(context: Context, own?: Identity): Promise<Connect
     pick: () => 0,
     trust: { pinned: fingerprint },
     onWarning: (warning) => showWarning(context, warning),
-    versions: context.knownSecrets.of(fingerprint),
+    versions: versionMemory(context, fingerprint),
     sequences: { get: (id) => context.knownIdentities.seen(id)?.seq, set: () => undefined },
   });
   return { client, service, origin: service.origins[0], fingerprint, identity, [Symbol.dispose]: () => client.close() };
+}
+
+/** The highest version seen of each secret. If it cannot be stored, it still protects the rest of this run. */
+function versionMemory({ knownSecrets, output }: Context, fingerprint: string): Seen<number> {
+  const stored = knownSecrets.of(fingerprint);
+  const inMemory = new Map<string, number>();
+  const consequence = 'Secret versions are not remembered, so a later rollback would go unnoticed';
+  return {
+    get: (path) => Math.max(stored.get(path) ?? 0, inMemory.get(path) ?? 0),
+    set: (path, version) => {
+      inMemory.set(path, version);
+      storeOrWarn(
+        (text) => output.warn(text),
+        consequence,
+        () => stored.set(path, version),
+      );
+    },
+  };
 }
 
 /** The chosen key. @param o - `needsPrivate` false: it is only shown. @throws usage if there is none, it cannot be used, or it is not the profile's identity */
@@ -84,10 +106,13 @@ export function clientFor(identity: Identity, options: Omit<ClientOptions, 'iden
   return new LetterlockClient({ ...options, identity, ...(isOnCard ? { attemptTimeoutMilliseconds: 90_000 } : {}) });
 }
 
-/** A path to write a key to. @throws usage if it names a card: keys are made there by the tool of the card */
+/** A path to write a key to. @throws usage if it names a pipe or a card: keys are made there by the tool of the card */
 export function requireKeyFile(path: string | undefined, what: string): string | undefined {
-  if (path === undefined || !isCardUri(path)) return path;
-  throw usage(`Cannot ${what}: the key is on a card`, 'name a file, or use the tool of the card');
+  if (path === undefined) return path;
+  if (isCardUri(path)) throw usage(`Cannot ${what}: the key is on a card`, 'name a file, or use the tool of the card');
+  if (isPipePath(path))
+    throw usage(`Cannot ${what}: a new key must be stored in a file, not in a pipe`, 'name a key file');
+  return path;
 }
 
 /** The fingerprint to accept: `--trust`, the pin, or what a person accepts now. @throws integrity, usage, 'sealed' */
@@ -113,8 +138,13 @@ export async function trustedFingerprint(context: Context, service: Service): Pr
     );
   }
   await acceptFirstContact(context, shown, shown.fingerprint);
-  pin(context, shown, shown.fingerprint);
-  return shown.fingerprint;
+  const { fingerprint } = shown;
+  storeOrWarn(
+    (text) => context.output.warn(text),
+    'The fingerprint is accepted for this command only',
+    () => pin(context, shown, fingerprint),
+  );
+  return fingerprint;
 }
 
 /** Shows a fingerprint and asks. @throws usage where nobody can answer, integrity if it is declined */
@@ -150,6 +180,7 @@ export function pin(context: Context, shown: ServerInspection, fingerprint: stri
   context.knownServers.put(shown.address, {
     // Shares belong to an installation: another one's are of no use.
     ...(before?.fingerprint === fingerprint ? before : {}),
+    ...(before?.remembered === undefined ? {} : { remembered: before.remembered }),
     fingerprint,
     instance: shown.instance ?? '',
     trustDomain: shown.trustDomain,
@@ -176,13 +207,15 @@ export function otherPin(origin: string, expected: string, actual: string): Comm
   return new CommandError(
     'integrity',
     `Cannot trust ${origin}: its pinned fingerprint is ${expected}, not ${actual}`,
-    'a restarted transient service is a new instance: compare the new fingerprint with who runs it, then: letterlock trust add --replace',
+    `a restarted transient service is a new instance: compare the new fingerprint with who runs it, then: ${suggest('trust add --replace')}`,
   );
 }
 
 function showWarning(context: Context, { code, message }: Warning): void {
   const isAboutClock = code !== 'version_not_kept';
-  const clocks = isAboutClock ? ` The local time is ${formatTime(context.now())}; "letterlock doctor" shows both.` : '';
+  const clocks = isAboutClock
+    ? ` The local time is ${formatTime(context.now())}; "${suggest('doctor')}" shows both.`
+    : '';
   context.output.warn(`${message}${clocks}`);
 }
 
@@ -193,7 +226,7 @@ export async function expectedFingerprint(context: Context): Promise<string> {
     checkFingerprint(trust);
     return trust;
   }
-  if (addresses.length === 0) {
+  if (addresses.length === 0 && context.knownServers.remembered().length === 0) {
     throw usage(
       'Cannot verify: no fingerprint is given',
       'give that of the service with --trust, or with --address where it is pinned',

@@ -1,5 +1,6 @@
 /** What a verb works with: output, terminal, settings, the user's files, a signal that ends with the user's patience. @module */
 import { ReadStream } from 'node:tty';
+import { setChosenOptions } from './advice.ts';
 import { readConfigFile } from './config-file.ts';
 import { join } from 'node:path';
 import {
@@ -17,6 +18,7 @@ import type { Signals } from './signals.ts';
 import { ClaimsFolder } from './state/claims.ts';
 import { KnownIdentitiesFile } from './state/known-identities.ts';
 import { KnownServersFile } from './state/known-servers.ts';
+import { warnIfInaccessible, type Warn } from './state/own-folder.ts';
 import { seenHolders, seenVersions, type SeenFile } from './state/seen-file.ts';
 
 export interface Context {
@@ -44,18 +46,20 @@ export interface Context {
 
 export function filesIn(
   folders: Folders,
+  warn?: Warn,
 ): Pick<Context, 'folders' | 'knownServers' | 'knownIdentities' | 'knownSecrets' | 'knownBindings' | 'claims'> {
   return {
     folders,
-    knownServers: new KnownServersFile(folders.config),
-    knownIdentities: new KnownIdentitiesFile(folders.config),
-    knownSecrets: seenVersions(join(folders.state, 'known-secrets.json')),
-    knownBindings: seenHolders(join(folders.state, 'known-bindings.json')),
+    knownServers: new KnownServersFile(folders.config, warn),
+    knownIdentities: new KnownIdentitiesFile(folders.config, warn),
+    knownSecrets: seenVersions(join(folders.state, 'known-secrets.json'), warn),
+    knownBindings: seenHolders(join(folders.state, 'known-bindings.json'), warn),
     claims: new ClaimsFolder(folders.state),
   };
 }
 
 export function processContext(options: GlobalOptions, signals: Signals): Context {
+  setChosenOptions(options);
   const own = foldersOf(process.env);
   const { folders, environment } = devSurroundings(options, process.env, own) ?? {
     folders: own,
@@ -63,13 +67,20 @@ export function processContext(options: GlobalOptions, signals: Signals): Contex
   };
   let settings: Promise<Settings> | undefined;
   const isQuiet = options.quiet === true;
+  const output = new Output({
+    isJson: options.output === 'json' || options.json === true,
+    isQuiet,
+    write: (text) => process.stdout.write(text),
+    writeNote: (text) => process.stderr.write(text),
+  });
+  const warn: Warn = (text) => output.warn(text);
+  const readSettings = async (): Promise<Settings> => {
+    const path = join(folders.config, 'config.yaml');
+    warnIfInaccessible(warn, path);
+    return settingsOf(options, environment, await readConfigFile(path), folders.config);
+  };
   return {
-    output: new Output({
-      isJson: options.output === 'json' || options.json === true,
-      isQuiet,
-      write: (text) => process.stdout.write(text),
-      writeNote: (text) => process.stderr.write(text),
-    }),
+    output,
     terminal: {
       input: process.stdin,
       isInteractive: process.stdin instanceof ReadStream && process.stdin.isTTY,
@@ -77,14 +88,11 @@ export function processContext(options: GlobalOptions, signals: Signals): Contex
     },
     input: process.stdin,
     environment,
-    ...filesIn(folders),
+    ...filesIn(folders, warn),
     signal: signals.interrupted,
     serve: (reopen) => signals.serve(reopen),
     now: () => Math.floor(Date.now() / 1000),
-    settings: () =>
-      (settings ??= readConfigFile(join(folders.config, 'config.yaml')).then((file) =>
-        settingsOf(options, environment, file, folders.config),
-      )),
+    settings: () => (settings ??= readSettings()),
     progress: (what, work) => withProgress(process.stderr, isQuiet, what, work),
   };
 }

@@ -4,8 +4,10 @@
  */
 import type { UnknownAddress } from '@letterlock/client';
 import { isProblemError, problems, type ProblemCode, type ProblemError } from '@letterlock/protocol';
+import { suggest } from './advice.ts';
 import { escapeForTerminal } from './escape-for-terminal.ts';
 import { shownPath } from './given.ts';
+import { shellWord } from './shell-word.ts';
 
 /** Exit statuses. @source bad-input table of docs/reference/errors.md */
 export const exitStatus = {
@@ -52,11 +54,12 @@ export function explainProblem(
 const nextByCode: Partial<Record<ProblemCode, string>> = {
   bad_nonce: 'try again',
   bad_proof:
-    'what only admins do needs the key of an admin; any other new key is admitted by an admin ("letterlock identity admit") and then registered ("letterlock identity register"); "letterlock doctor" checks the clock',
+    'what only admins do needs the key of an admin; any other new key is admitted by an admin ("letterlock identity admit ID") and then registered ("letterlock identity register"); "letterlock doctor" checks the clock',
   channel_required: 'connect to the service itself, without a proxy that terminates TLS',
-  denied: 'an admin sees the reason with "letterlock explain", and gives the right with "letterlock grant put"',
+  denied:
+    'an admin sees the reason with "letterlock explain --who ID --verb VERB --path PATH", and gives the right with "letterlock grant put --who ID --verbs VERB --path PATH"',
   not_found: 'check the id, and that this key is its writer or its recipient',
-  unknown_recipient: 'fetch the recipient again with "letterlock identity show"',
+  unknown_recipient: 'fetch the recipient again with "letterlock identity show ID"',
   rollback_quarantine: 'ask the admins, who decide about the rollback',
   sealed: 'ask an admin to run "letterlock unseal"',
   uninitialised: 'ask an admin to run "letterlock init"',
@@ -69,11 +72,20 @@ const nextByCode: Partial<Record<ProblemCode, string>> = {
 const byErrorName: Readonly<Record<string, { readonly exit: ExitName; readonly next: string }>> = {
   ConnectionError: {
     exit: 'unavailable',
-    next: 'check the address and that the service runs; "letterlock doctor" helps',
+    get next() {
+      return `check the address and that the service runs; "${suggest('doctor')}" helps`;
+    },
   },
   TrustError: {
     exit: 'integrity',
-    next: 'a restarted transient service is a new instance: compare the fingerprint with who runs it, then: letterlock trust add --replace',
+    get next() {
+      return `a restarted transient service is a new instance: compare the fingerprint with who runs it, then: ${suggest('trust add --replace')}`;
+    },
+  },
+  // The signed state names a different TLS key from that of the connection, so replacing the pin cannot help.
+  tls_key_mismatch: {
+    exit: 'integrity',
+    next: 'configure the gateway or load balancer for TLS passthrough, or connect to the service directly; if there is no gateway, tell the operator that the connection is being intercepted',
   },
   // Another process than the one whose start was read, not another installation.
   boot_mismatch: {
@@ -130,11 +142,11 @@ export function endingOf(error: unknown): Ending {
 /** What makes room, by the member `limit` of the problem. */
 const nextByLimit: Readonly<Record<string, string>> = {
   secret_versions:
-    'destroy versions that nobody needs ("letterlock secret versions", "letterlock secret destroy"), and let new ones end by themselves with --expires; who runs the service can raise quotas.liveSecretVersionsPerIdentity and quotas.liveBytesPerIdentity',
+    'destroy versions that nobody needs ("letterlock secret versions PATH", "letterlock secret destroy PATH --ver NUMBER"), and let new ones end by themselves with --expires; who runs the service can raise quotas.liveSecretVersionsPerIdentity and quotas.liveBytesPerIdentity',
   wraps:
-    'withdraw wraps that nobody will open ("letterlock revoke"), or wait until some are opened or expire; a shorter --expires lets new ones end earlier; who runs the service can raise quotas.liveWrapsPerIdentity and quotas.liveBytesPerIdentity',
+    'withdraw wraps that nobody will open ("letterlock revoke ID"), or wait until some are opened or expire; a shorter --expires lets new ones end earlier; who runs the service can raise quotas.liveWrapsPerIdentity and quotas.liveBytesPerIdentity',
   grants:
-    'take back one that is not needed ("letterlock grant list", "letterlock grant delete"), or give verbs on a path above',
+    'take back one that is not needed ("letterlock grant list", "letterlock grant delete --who ID --path PATH"), or give verbs on a path above',
 };
 
 function nextOf(error: ProblemError): string | undefined {
@@ -155,8 +167,9 @@ function nextOf(error: ProblemError): string | undefined {
  * The program never follows it by itself: whoever relays could name the origins.
  */
 export function fixUnknownAddress({ origin, dialled, known }: UnknownAddress): string {
-  const name = known[0] ?? 'with one of its publicOrigins';
-  return `use --address ${name} --dial ${dialled}, or have ${origin} added to publicOrigins of the service`;
+  // The service chose this text, and the user is asked to paste it.
+  const name = known[0] === undefined ? 'with one of its publicOrigins' : shellWord(known[0]);
+  return `use --address ${name} --dial ${shellWord(dialled)}, or have ${origin} added to publicOrigins of the service`;
 }
 
 function problemMessage(problem: ProblemError): string {

@@ -1,5 +1,5 @@
 /** Given values as messages may show them. What is neither an existing path nor plainly a name may be a secret. @module */
-import { lstatSync } from 'node:fs';
+import { lstatSync, statSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { isPlainName, isPlainPath, secretFormOf } from '@letterlock/protocol';
 
@@ -9,6 +9,16 @@ export function isShownPath(path: string): boolean {
   while (!isThere(known) && dirname(known) !== known) known = dirname(known);
   if (known === path) return isThere(path);
   return isPlainPath(known === '.' ? path : path.slice(known.length));
+}
+
+/** Whether a path names standard input or a pipe, which can be read only once and cannot be replaced. */
+export function isPipePath(path: string): boolean {
+  if (/^(?:-|\/dev\/stdin|\/(?:dev|proc\/self)\/fd\/\d+)$/.test(path)) return true;
+  try {
+    return statSync(path).isFIFO();
+  } catch {
+    return false;
+  }
 }
 
 /** The path, or words in its place. */

@@ -6,6 +6,7 @@ import { KnownServersFile } from './state/known-servers.ts';
 import { usePeople } from './testing/people.ts';
 import type { Verdict } from './testing/relay.ts';
 import { finish, program, startCli, startProgram, words } from './testing/run-cli.ts';
+import { withoutPrivileges } from './testing/unprivileged.ts';
 
 const people = usePeople();
 
@@ -152,19 +153,16 @@ describe('letterlock open, interrupted', () => {
 });
 
 describe('letterlock open, whose content cannot be made safe', () => {
-  // Root may write everywhere until it gives that up.
-  const plain = process.getuid?.() === 0 ? ['setpriv', '--inh-caps=-all', '--bounding-set=-all'] : [];
-
   test.each([
     { name: 'cannot be made', state: 'no-claims', folder: 'no-claims' },
     { name: 'is read-only', state: 'old-claims', folder: 'old-claims/letterlock/claims' },
-  ])('is not opened where the folder of claims $name, and names it', async ({ state, folder }) => {
+  ])('is not opened with --no-ack where the folder of claims $name, and names it', async ({ state, folder }) => {
     const id = await people.wrap('content');
     mkdirSync(people.home.path(folder), { recursive: true });
     chmodSync(people.home.path(folder), 0o500);
     const { home, environment } = people.as('reader');
 
-    const child = startProgram('env', [...plain, program, ...words(`open ${id}`)], {
+    const child = startProgram('env', [...withoutPrivileges, program, ...words(`open ${id} --no-ack`)], {
       home,
       environment: { ...environment, XDG_STATE_HOME: home.path(state) },
     });
@@ -172,7 +170,7 @@ describe('letterlock open, whose content cannot be made safe', () => {
 
     expect({ status, stdout }).toEqual({ status: 2, stdout: '' });
     expect(stderr).toMatch(
-      /: you may not write there; .*; letterlock keeps files of its own in \S+\/letterlock\/claims, which must be writable\n$/,
+      /\/letterlock\/claims\S*: you may not write there; .*XDG_STATE_HOME, to a folder that you can write\n$/,
     );
     expect(await people.stateOf(id)).toBe('STORED');
   });
@@ -183,7 +181,7 @@ describe('letterlock open, whose content cannot be made safe', () => {
 
     const child = startProgram(
       'env',
-      [...plain, program, ...words(`open ${id} --out read-only/file.pem`)],
+      [...withoutPrivileges, program, ...words(`open ${id} --out read-only/file.pem`)],
       people.as('reader'),
     );
     const { status, stderr } = await finish(child);

@@ -27,6 +27,31 @@ async function read(
   };
 }
 
+describe('readSecretValues() with --generate', () => {
+  async function generate(count: number): Promise<readonly string[]> {
+    const words = Array.from({ length: count }, (_, index) => `key${index}:16`);
+    const values = await readSecretValues({} as Context, { generate: words, fromFile: [], fromEnvFile: undefined });
+    return [...values.values()].map((value) => Buffer.from(value).toString());
+  }
+
+  test('includes an upper-case letter, a lower-case letter and a digit in every value', async () => {
+    const values = await generate(2000);
+
+    expect(values.filter((value) => !/^(?=.*[A-Z])(?=.*[a-z])(?=.*\d)[A-Za-z\d]{16}$/.test(value))).toEqual([]);
+    expect(new Set(values.join('')).size).toBe(62);
+  });
+
+  test('favours no position for the required digit', async () => {
+    const values = await generate(20_000);
+
+    // A digit has probability (10/62) / (1 - (52/62)^16) = 0.1716. The bounds are seven standard deviations away.
+    for (let position = 0; position < 16; position += 1) {
+      const share = values.filter((value) => /\d/.test(value[position]!)).length / values.length;
+      expect(Math.abs(share - 0.1716)).toBeLessThan(0.019);
+    }
+  });
+});
+
 describe('readSecretValues() from an env file', () => {
   const plain = 'USER=orders\nURL=https://x/?a=b#c\nNAME=Grüße 🔑\nEMPTY=\n';
   const values = { USER: 'orders', URL: 'https://x/?a=b#c', NAME: 'Grüße 🔑', EMPTY: '' };

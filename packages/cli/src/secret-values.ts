@@ -4,7 +4,7 @@ import { isSecretMapKey } from '@letterlock/crypto';
 import { encodeUtf8, limits, toUtf8 } from '@letterlock/protocol';
 import type { Context } from './context.ts';
 import { usage } from './exit-status.ts';
-import { readRegularFile, readStream } from './files/read-file.ts';
+import { readInputFile, readStream } from './files/read-file.ts';
 import { readSecret } from './secret-options.ts';
 
 export interface ValueSources {
@@ -16,7 +16,10 @@ export interface ValueSources {
   readonly fromEnvFile: string | undefined;
 }
 
-const alphabet = encodeUtf8('ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789');
+const characterClasses = ['ABCDEFGHIJKLMNOPQRSTUVWXYZ', 'abcdefghijklmnopqrstuvwxyz', '0123456789'].map((text) =>
+  encodeUtf8(text),
+);
+const alphabet = characterClasses.flatMap((characters) => [...characters]);
 /** 16 of 62 characters are 95 bits. */
 const [leastCharacters, mostCharacters] = [16, 4096];
 const [newline, carriageReturn, hash, equals, space, tab] = [0x0a, 0x0d, 0x23, 0x3d, 0x20, 0x09];
@@ -83,11 +86,23 @@ function generated(word: string): [string, Uint8Array] {
       `Cannot use --generate: need KEY:LENGTH of ${leastCharacters} to ${mostCharacters} characters`,
       'write it as in --generate password:32',
     );
-  return [key, Uint8Array.from({ length }, () => alphabet[randomInt(alphabet.length)]!)];
+  return [key, generatePassword(length)];
+}
+
+/**
+ * Generates letters and digits, with at least one upper-case letter, one lower-case letter and one digit. A value that
+ * lacks one is discarded whole, so every valid value is equally likely. That costs less than 0.1 bit.
+ */
+function generatePassword(length: number): Uint8Array {
+  for (;;) {
+    const value = Uint8Array.from({ length }, () => alphabet[randomInt(alphabet.length)]!);
+    if (characterClasses.every((characters) => value.some((byte) => characters.includes(byte)))) return value;
+    value.fill(0);
+  }
 }
 
 function readLines(context: Context, file: string): Promise<Uint8Array> | Uint8Array {
-  if (file !== '-') return readRegularFile(file, limits.contentBytes, 'the values').bytes;
+  if (file !== '-') return readInputFile(file, limits.contentBytes, 'the values').bytes;
   // It would show the values, and drop what is longer than a line of a terminal.
   if (context.terminal.isInteractive)
     throw usage('Cannot read the values: standard input is a terminal', 'name a file, or pipe them');

@@ -2,6 +2,7 @@
 import { endpointsOf, type ServiceAddress } from '@letterlock/client';
 import type { Context } from './context.ts';
 import { CommandError, usage } from './exit-status.ts';
+import type { Settings } from './settings.ts';
 import type { KnownServer } from './state/known-servers.ts';
 
 export interface Service {
@@ -15,14 +16,9 @@ export interface Service {
 
 /** The chosen service. @throws usage if there is none or an address is not one */
 export async function readService(context: Context): Promise<Service> {
-  const { addresses, dial } = await context.settings();
-  const [first] = addresses;
-  if (first === undefined) {
-    throw usage(
-      'Cannot connect: no address is given',
-      'give --address, LETTERLOCK_ADDRESS, or a profile in config.yaml',
-    );
-  }
+  const settings = await context.settings();
+  const { addresses, dial } = settings.addresses.length > 0 ? settings : rememberedPlaces(context, settings);
+  const first = addresses[0]!;
   if (dial.length > 0 && addresses.length > 1) {
     throw usage('Cannot connect: --dial goes with a single --address', 'name the one origin that all replicas have');
   }
@@ -31,6 +27,26 @@ export async function readService(context: Context): Promise<Service> {
   } catch (cause) {
     throw usage((cause as Error).message);
   }
+}
+
+/** The addresses that `trust add --address` remembered. It never guesses between services, but `--trust` can choose one. */
+function rememberedPlaces({ knownServers }: Context, { trust, dial }: Settings): Pick<Settings, 'addresses' | 'dial'> {
+  const all = knownServers.remembered();
+  const matching = all.filter(({ fingerprint }) => fingerprint === trust);
+  const [service, ...others] = matching.length > 0 ? matching : all;
+  if (service === undefined) {
+    throw usage(
+      'Cannot connect: no address is given',
+      'give --address, LETTERLOCK_ADDRESS, or a profile in config.yaml; "letterlock trust add --address URL" remembers it',
+    );
+  }
+  if (others.length > 0) {
+    throw usage(
+      `Cannot connect: no address is given, and several services are remembered (${all.map(({ addresses }) => addresses[0]).join(', ')})`,
+      'give --address, or choose one for later commands with "letterlock trust add --default --address URL"',
+    );
+  }
+  return { addresses: service.addresses, dial: dial.length > 0 ? dial : service.dial };
 }
 
 /** A service by its address. @throws TypeError */

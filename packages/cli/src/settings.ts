@@ -4,7 +4,7 @@
  * @module
  */
 import { existsSync } from 'node:fs';
-import { homedir } from 'node:os';
+import { userInfo } from 'node:os';
 import { isAbsolute, join, resolve } from 'node:path';
 import type { ConfigFile, Profile } from './config-file.ts';
 import { usage } from './exit-status.ts';
@@ -40,7 +40,8 @@ export const defaultKeyFile = 'default.key';
 function homeOf(environment: Environment): string {
   if (environment['HOME']) return environment['HOME'];
   try {
-    return homedir();
+    // Not homedir(): it returns an empty HOME as it is, and pins would then be read from the working folder.
+    return userInfo().homedir || '/';
   } catch {
     return '/';
   }
@@ -63,6 +64,8 @@ function absolute(path: string | undefined): string | undefined {
 export interface Settings {
   readonly profileName: string;
   readonly addresses: readonly string[];
+  /** Whether the addresses were given with --address, and not by a variable or a profile. */
+  readonly isAddressOption?: boolean;
   /** What to dial instead of the one address; none: the address itself. */
   readonly dial: readonly string[];
   /** Absolute path of the key file, or the `pkcs11:` URI of a key on a card. */
@@ -95,6 +98,7 @@ export function settingsOf(
   return {
     profileName,
     ...placesOf(options, environment, profile),
+    ...(options.address === undefined ? {} : { isAddressOption: true }),
     keyPath: keyPathOf(ownKey, profile.key, configFolder, environment),
     // A key that was named by hand is not the profile's.
     identity: ownKey === undefined ? profile.identity : undefined,
@@ -119,10 +123,10 @@ function placesOf(
   return { addresses: listOf(sources[from]?.address), dial: listOf(dial) };
 }
 
-/** Several in one text are separated by commas. */
+/** Several in one text are separated by commas or spaces. */
 function listOf(given: string | readonly string[] | undefined): readonly string[] {
   const texts = given === undefined ? [] : typeof given === 'string' ? [given] : given;
-  return texts.flatMap((text) => text.split(',')).map((text) => text.trim());
+  return texts.flatMap((text) => text.trim().split(/\s*,\s*|\s+/));
 }
 
 function keyPathOf(
@@ -133,6 +137,7 @@ function keyPathOf(
 ): string | undefined {
   const key = own ?? ofProfile ?? (existsSync(join(configFolder, defaultKeyFile)) ? defaultKeyFile : undefined);
   if (key === undefined || isCardUri(key)) return key;
+  if (key === '-') return '/dev/stdin';
   return own === undefined
     ? resolve(
         configFolder,

@@ -3,6 +3,7 @@
  * different replicas do not add up: each counts where it was given.
  * @module
  */
+import { suggest } from './advice.ts';
 import type { Context } from './context.ts';
 import type { Row } from './output.ts';
 import { nameAndId } from './people.ts';
@@ -15,9 +16,9 @@ export function shareRows(context: Context, waiting: readonly Visit[], ownId: st
   const isOwnGiven = waiting.some(({ given }) => given.includes(ownId));
   return [
     ...(waiting.length === 1 ? peopleRows(context, first!) : []),
-    ['next', isOwnMissing ? 'you: letterlock unseal, with your key' : othersText(context, waiting, ownId)],
+    ['next', isOwnMissing ? `you: ${suggest('unseal')}, with your key` : othersText(context, waiting, ownId)],
     ['note', 'a share is forgotten 15 minutes after it was given'],
-    ['then', isOwnGiven ? 'check who unsealed it: letterlock unseal --status, within 10 minutes' : undefined],
+    ['then', isOwnGiven ? `check who unsealed it: ${suggest('unseal --status')}, within 10 minutes` : undefined],
   ];
 }
 

@@ -14,6 +14,7 @@ import { clientFor } from './connect.ts';
 import type { Context } from './context.ts';
 import { CommandError, exitStatus, usage } from './exit-status.ts';
 import type { Service } from './service.ts';
+import { storeOrWarn } from './state/own-folder.ts';
 
 export interface Visitor extends BootKnowledge {
   readonly identity: Identity;
@@ -136,8 +137,13 @@ async function readStatus(
     );
   }
   const { checkpoint: latest } = knownServers.installation(fingerprint);
-  if (number > latest || (number < latest && isRestored))
-    knownServers.changeAll(fingerprint, (server) => ({ ...server, checkpoint: number }));
+  if (number > latest || (number < latest && isRestored)) {
+    storeOrWarn(
+      (text) => context.output.warn(text),
+      'The latest checkpoint is not remembered, so a later rollback of the store would go unnoticed',
+      () => knownServers.changeAll(fingerprint, (server) => ({ ...server, checkpoint: number })),
+    );
+  }
   return status;
 }
 

@@ -13,7 +13,8 @@ import type { Context } from '../context.ts';
 import { usage } from '../exit-status.ts';
 import { keepOldFiles, checkTarget, writeWholeFile } from './write-file.ts';
 import { writeKeyFile } from './key-file.ts';
-import { readRegularFile } from './read-file.ts';
+import { storeOrWarn } from '../state/own-folder.ts';
+import { readInputFile } from './read-file.ts';
 
 /** Never enforced: an expired certificate still unseals. */
 const lifeSeconds = 10 * 365 * 86_400;
@@ -65,7 +66,7 @@ const pinnableName = /^[\w@-][\w.@-]{0,63}$/;
 /** Reads all certificates of all files. @throws usage for a file without one */
 export function readAdminCertificates(paths: readonly string[]) {
   return paths.flatMap((path) => {
-    const text = readPemText(readRegularFile(path, certificateFileBytes, 'the certificate').bytes);
+    const text = readPemText(readInputFile(path, certificateFileBytes, 'the certificate').bytes);
     const blocks = text.match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g) ?? [];
     if (blocks.length === 0) throw usage(`Cannot read ${path}: it has no PEM certificate`);
     return blocks.map((block) => {
@@ -88,6 +89,12 @@ export function pinAdminNames(context: Context, admins: ReturnType<typeof readAd
     const names = context.knownIdentities.names();
     if (Object.hasOwn(names, name)) {
       context.output.warn(`The certificate of ${id} says ${name}, and that name belongs to ${names[name]} here.`);
-    } else context.knownIdentities.pin(name, id, false);
+    } else {
+      storeOrWarn(
+        (text) => context.output.warn(text),
+        "The admins' names are not pinned",
+        () => context.knownIdentities.pin(name, id, false),
+      );
+    }
   }
 }

@@ -1,22 +1,29 @@
 /** Key files on the disk: read only if nobody else can read them, written whole with mode 0600. @module */
-import { realpathSync, type Stats } from 'node:fs';
+import { constants, realpathSync, type Stats } from 'node:fs';
 import { basename } from 'node:path';
 import { formatKeyFile, parseKeyFile, type KeyFile } from '@letterlock/client';
 import { isMountedSecret } from '@letterlock/protocol';
 import { CommandError, usage } from '../exit-status.ts';
-import { readRegularFile } from './read-file.ts';
+import { isPipePath } from '../given.ts';
+import { readInputFile } from './read-file.ts';
 import { freeNameBeside, keepOldFiles, checkTarget, writeWholeFile } from './write-file.ts';
 import { shellWord } from '../shell-word.ts';
 
 const limitBytes = 65_536;
 
+/** A pipe can be read only once, and some commands need their key several times. */
+const keysFromPipes = new Map<string, KeyFile>();
+
 /** The fix of the mode of a key file, or of another secret one; undefined if nobody else can read it, or it is not ours to change. */
 export function permissionProblem(
-  path: string,
+  named: string,
   { mode, uid }: Pick<Stats, 'mode' | 'uid'>,
   what = 'the key',
 ): CommandError | undefined {
-  if ((mode & 0o077) === 0) return undefined;
+  // A pipe stores nothing that others could read later.
+  const isPipe = [constants.S_IFIFO, constants.S_IFSOCK].includes(mode & constants.S_IFMT);
+  if (isPipe || (mode & 0o077) === 0) return undefined;
+  const path = isPipePath(named) ? realpathSync(named === '-' ? '/dev/stdin' : named) : named;
   // In a pod, root owns a key, and the group that may read it is the pod's own.
   const isForOurGroup = (mode & 0o007) === 0 && uid !== process.getuid?.();
   if (isForOurGroup || isMountedSecret(realpathSync(path))) return undefined;
@@ -28,18 +35,23 @@ export function permissionProblem(
   );
 }
 
-/** Reads the keys of a file. @throws usage for its mode, its form or its absence */
+/** Reads the keys of a file or a pipe. @throws usage for its mode, its form or its absence */
 export function readKeyFile(path: string): KeyFile {
-  const { bytes, stats } = readRegularFile(path, limitBytes, 'the key file');
+  const cached = keysFromPipes.get(path);
+  if (cached !== undefined) return cached;
+  const { bytes, stats } = readInputFile(path, limitBytes, 'the key file');
   try {
     // First: what is no key, such as a certificate, may be read by everybody.
     const keys = parseKeyFile(bytes);
     const problem = permissionProblem(path, stats);
     if (problem !== undefined) throw problem;
+    if (!stats.isFile()) keysFromPipes.set(path, keys);
     return keys;
   } catch (cause) {
     if ((cause as { readonly name?: string }).name !== 'KeyFileError') throw cause;
-    throw usage(`${(cause as Error).message} (${basename(path)})`);
+    throw usage(
+      `${(cause as Error).message} (${path === '-' || path === '/dev/stdin' ? 'standard input' : isPipePath(path) ? path : basename(path)})`,
+    );
   } finally {
     bytes.fill(0);
   }

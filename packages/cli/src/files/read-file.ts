@@ -1,46 +1,78 @@
-/** Reads input files and standard input whole, within a limit. Named pipes and devices are refused: they may have no end. @module */
+/** Reads input files, pipes and standard input whole, within a limit. Devices are refused: they may have no end. @module */
 import { closeSync, constants, existsSync, fstatSync, openSync, readSync, type Stats } from 'node:fs';
+import { isatty } from 'node:tty';
 import { secretFormOf, toUtf8 } from '@letterlock/protocol';
 import { usage } from '../exit-status.ts';
 import { isShownPath, shownPath } from '../given.ts';
+import { inheritedDescriptor, readPipe, reserveStandardInput } from './read-pipe.ts';
 
 export interface InputFile {
   readonly bytes: Uint8Array<ArrayBuffer>;
   readonly stats: Stats;
 }
 
-/** The whole of a regular file. The bytes are the caller's to erase. @throws usage if it is missing, something else, or longer. */
-export function readRegularFile(path: string, limitBytes: number, what: string): InputFile {
-  const descriptor = openForReading(path, what);
+/**
+ * Reads a file that the user named: a regular file, a pipe such as `<(command)`, or `-` for standard input. The caller
+ * erases the bytes.
+ * @throws A usage error if the input is missing, too long, an empty pipe, or a device.
+ */
+export function readInputFile(path: string, limitBytes: number, what: string): InputFile {
+  const inherited = inheritedDescriptor(path);
+  if (inherited === 0) reserveStandardInput(what);
+  // An inherited descriptor is not opened again: that fails for a socket, and for a pipe that another user created.
+  const isInherited = inherited !== undefined && (inherited === 0 || existsSync(path));
+  const descriptor = isInherited ? inherited : openForReading(path, what);
+  const name = inherited === 0 ? 'standard input' : path;
   try {
     const stats = fstatSync(descriptor);
-    if (!stats.isFile()) {
-      throw usage(
-        `Cannot read ${what}: ${path} is ${kindOf(stats)}`,
-        'name a regular file, or pipe the content to standard input',
-      );
-    }
-    if (stats.size > limitBytes) throw tooLong(what, limitBytes);
-    // One byte more than expected shows a file that grows.
-    const buffer = new Uint8Array(Math.min(stats.size, limitBytes) + 1);
-    let length = 0;
-    for (;;) {
-      const count = readSync(descriptor, buffer, length, buffer.length - length, null);
-      length += count;
-      if (count === 0) return { bytes: buffer.subarray(0, length), stats };
-      if (length === buffer.length) {
-        buffer.fill(0);
-        throw usage(`Cannot read ${what}: ${path} changed while it was read`, 'try again when nobody writes it');
-      }
-    }
+    if (stats.isFile()) return { bytes: readWholeFile(descriptor, stats, { name, limitBytes, what }), stats };
+    if (stats.isFIFO() || stats.isSocket())
+      return { bytes: readWholePipe(descriptor, { name, limitBytes, what }), stats };
+    const kind = stats.isDirectory() ? 'a folder' : isatty(descriptor) ? 'a terminal' : 'a device';
+    throw usage(`Cannot read ${what}: ${name} is ${kind}`, 'name a file, or a pipe such as <(command)');
   } finally {
-    closeSync(descriptor);
+    if (!isInherited) closeSync(descriptor);
   }
 }
 
-/** A regular text file, also UTF-16, without a byte order mark. @throws usage */
+/** The former name of `readInputFile`. */
+export const readRegularFile: typeof readInputFile = (...given) => readInputFile(...given);
+
+interface Source {
+  readonly name: string;
+  readonly limitBytes: number;
+  readonly what: string;
+}
+
+function readWholeFile(descriptor: number, { size }: Stats, { name, limitBytes, what }: Source): InputFile['bytes'] {
+  if (size > limitBytes) throw tooLong(what, limitBytes);
+  // One byte more than expected shows a file that grows.
+  const buffer = new Uint8Array(size + 1);
+  let length = 0;
+  for (;;) {
+    const count = readSync(descriptor, buffer, length, buffer.length - length, length);
+    length += count;
+    if (count === 0) return buffer.subarray(0, length);
+    if (length === buffer.length) {
+      buffer.fill(0);
+      throw usage(`Cannot read ${what}: ${name} changed while it was read`, 'try again when nobody writes it');
+    }
+  }
+}
+
+function readWholePipe(descriptor: number, { name, limitBytes, what }: Source): InputFile['bytes'] {
+  const buffer = new Uint8Array(limitBytes + 1);
+  const length = readPipe(descriptor, buffer);
+  // A command that failed inside <(…) must not replace a secret with nothing.
+  if (length === 0) throw usage(`Cannot read ${what}: ${name} is an empty pipe`, 'check the command that writes to it');
+  if (length <= limitBytes) return buffer.subarray(0, length);
+  buffer.fill(0);
+  throw tooLong(what, limitBytes);
+}
+
+/** A text file or pipe, also UTF-16, without a byte order mark. @throws usage */
 export function readTextFile(path: string, limitBytes: number, what: string): string {
-  const { bytes } = readRegularFile(path, limitBytes, what);
+  const { bytes } = readInputFile(path, limitBytes, what);
   try {
     return new TextDecoder('utf-8', { fatal: true }).decode(toUtf8(bytes));
   } catch {
@@ -61,6 +93,7 @@ export async function readStream(
   limitBytes: number,
   what: string,
 ): Promise<Uint8Array<ArrayBuffer>> {
+  if (stream === process.stdin) reserveStandardInput(what);
   const chunks: Uint8Array[] = [];
   let length = 0;
   try {
@@ -83,7 +116,8 @@ function openForReading(path: string, what: string): number {
     const { code } = cause as { readonly code?: string };
     if (code !== 'EACCES' && !existsSync(path)) throw absentFile(what, path);
     const reason = code === 'EACCES' ? 'may not be read by you' : 'cannot be opened';
-    throw usage(`Cannot read ${what}: ${shownPath(path)} ${reason}`, 'check the path');
+    const next = code === 'EACCES' ? 'check the owner and mode of the file and its folders' : 'check the path';
+    throw usage(`Cannot read ${what}: ${shownPath(path)} ${reason}`, next);
   }
 }
 
@@ -102,20 +136,16 @@ function absentFile(what: string, path: string): Error {
 /** How to give what verbs also read from standard input. */
 const otherWays: Readonly<Record<string, string>> = {
   'the secret': 'pipe it to standard input',
+  'the key file': 'pipe it to standard input with --key -',
   'the values': 'pipe them to standard input',
   'the passphrase': 'pipe it to standard input with --passphrase-file -',
 };
 
-function kindOf(stats: Stats): string {
-  if (stats.isDirectory()) return 'a folder';
-  if (stats.isFIFO()) return 'a named pipe';
-  if (stats.isCharacterDevice() || stats.isBlockDevice()) return 'a device';
-  return 'not a regular file';
-}
-
 function tooLong(what: string, limitBytes: number): Error {
   return usage(
     `Cannot use ${what}: it is longer than ${limitBytes} bytes`,
-    'split it, or wrap a key and store the rest elsewhere',
+    ['the secret', 'the values'].includes(what)
+      ? 'split it, or wrap a key and store the rest elsewhere'
+      : 'check that this is the right file',
   );
 }

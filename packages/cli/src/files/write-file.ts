@@ -179,6 +179,8 @@ const reasons: Readonly<Record<string, string>> = {
   EDQUOT: 'the disk quota is used up',
   EFBIG: 'a file may not be that long here',
   EACCES: 'you may not write there',
+  EPERM: 'you may not write there',
+  ENOENT: 'its folder does not exist',
   EROFS: 'the disk is read-only',
   EEXIST: 'it exists',
   ENOTDIR: 'its folder is a file',

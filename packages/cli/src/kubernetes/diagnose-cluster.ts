@@ -3,6 +3,7 @@
  * @module
  */
 import { agentContainerName, audiencePrefixes, unlistedImageReason } from '@letterlock/protocol';
+import { suggestKubectl } from '../advice.ts';
 import { fail, ok, warn, type Finding } from '../findings.ts';
 import { list, type Kubectl } from './kubectl.ts';
 import {
@@ -161,7 +162,7 @@ async function checkWebhookCa(kubectl: Kubectl, { metadata }: StatefulSet): Prom
   const found = deployments.find(({ metadata: { name } }) => name === caWriter);
   if (found === undefined) return [];
   if ((found.status?.availableReplicas ?? 0) > 0) return [ok('webhook CA', 'the API server is told of a new one')];
-  const fix = `kubectl -n ${namespace} describe pod -l app.kubernetes.io/component=webhook-ca; without a pod, describe deployment ${caWriter}`;
+  const fix = `${suggestKubectl(`-n ${namespace} describe pod -l app.kubernetes.io/component=webhook-ca`)}; without a pod, describe deployment ${caWriter}`;
   return [warn('webhook CA', `${caWriter} does not run: the API server would trust no new CA`, fix)];
 }
 
@@ -249,7 +250,7 @@ async function checkKeepers(kubectl: Kubectl): Promise<Finding> {
   return warn(
     'keepers',
     `pods wait for one: ${awaited.map(({ binding, reason }) => `${binding} (${reason})`).join(', ')}`,
-    'start one: letterlock keep --binding <namespace>/<name>; why one refuses: letterlock kubernetes status',
+    'start one: letterlock keep --binding NAMESPACE/NAME; why one refuses: letterlock kubernetes status',
   );
 }
 

@@ -2,6 +2,7 @@
 import { execFile } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { delimiter, join, resolve as resolvePath } from 'node:path';
+import { suggestKubectl } from '../advice.ts';
 import { CommandError, usage } from '../exit-status.ts';
 import { withoutGiven } from '../given.ts';
 import type { Environment } from '../settings.ts';
@@ -156,6 +157,6 @@ export function notRead(what: string, stderr: string): CommandError {
   return new CommandError(
     isRefused ? 'denied' : 'unavailable',
     `Cannot read ${what}: ${lastLine}`,
-    isRefused ? 'ask whoever gives rights in the cluster' : 'check with "kubectl cluster-info"',
+    isRefused ? 'ask whoever gives rights in the cluster' : `check with "${suggestKubectl('cluster-info')}"`,
   );
 }

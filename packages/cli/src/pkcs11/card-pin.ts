@@ -4,7 +4,7 @@ import { toUtf8 } from '@letterlock/protocol';
 import type { Context } from '../context.ts';
 import { CommandError, usage } from '../exit-status.ts';
 import { permissionProblem } from '../files/key-file.ts';
-import { readRegularFile, withoutLineEnd } from '../files/read-file.ts';
+import { readInputFile, withoutLineEnd } from '../files/read-file.ts';
 import { readHidden } from '../prompt.ts';
 import { cardFailure } from './pkcs11-tool.ts';
 import type { CardToken } from './card-listing.ts';
@@ -58,7 +58,7 @@ function readBytes(
 }
 
 function readPinFile(path: string): Uint8Array {
-  const { bytes, stats } = readRegularFile(path, pinBytes, 'the PIN');
+  const { bytes, stats } = readInputFile(path, pinBytes, 'the PIN');
   const problem = permissionProblem(path, stats, 'the PIN in');
   if (problem !== undefined) {
     bytes.fill(0);

@@ -3,7 +3,7 @@
  * only after the acknowledgement is answered: whoever loses a claim id loses the content.
  * @module
  */
-import { readdirSync, rmSync, statSync } from 'node:fs';
+import { existsSync, readdirSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { answer, array, matching, optional } from '@letterlock/protocol';
 import { syncFolder } from '../files/write-file.ts';
@@ -43,6 +43,8 @@ export class ClaimsFolder {
   }
 
   remove(id: string): void {
+    // Where the folder cannot be read, no claim was stored.
+    if (!existsSync(this.#file(id))) return;
     rmSync(this.#file(id), { force: true });
     syncFolder(this.path);
   }

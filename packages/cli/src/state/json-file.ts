@@ -6,18 +6,19 @@
 import { existsSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { answer, matching, type JcsValue, type Reader } from '@letterlock/protocol';
-import { CommandError, usage } from '../exit-status.ts';
+import { CommandError } from '../exit-status.ts';
 import { whileLocked } from '../files/lock-file.ts';
-import { readRegularFile } from '../files/read-file.ts';
-import { makePrivateFolder, writeWholeFile } from '../files/write-file.ts';
+import { readInputFile } from '../files/read-file.ts';
+import { writeWholeFile } from '../files/write-file.ts';
 import { shellWord } from '../shell-word.ts';
+import { warnIfInaccessible, writeInOwnFolder, type Warn } from './own-folder.ts';
 
 const limitBytes = 4 * 1_048_576;
 
 /** The file's content, or undefined if there is none. @throws CommandError 'integrity' */
 export function readJsonFile<T>(path: string, reader: Reader<T>): T | undefined {
   if (!existsSync(path)) return undefined;
-  const { bytes, stats } = readRegularFile(path, limitBytes, 'the state file');
+  const { bytes, stats } = readInputFile(path, limitBytes, 'the state file');
   // What others can write decides whom this user trusts.
   if ((stats.mode & 0o022) !== 0) {
     throw new CommandError(
@@ -42,7 +43,7 @@ export function readJsonFile<T>(path: string, reader: Reader<T>): T | undefined 
 
 /** Replaces the file; it is on the disk when this returns. @throws usage naming the folder that must be writable */
 export function writeJsonFile(path: string, value: unknown): void {
-  inOwnFolder(path, () => writeText(path, value));
+  writeInOwnFolder(dirname(path), () => writeText(path, value));
 }
 
 /** A file that several runs of the program read and change, with what it holds where there is none yet. */
@@ -50,16 +51,20 @@ export class SharedFile<T> {
   readonly path: string;
   readonly #reader: Reader<T>;
   readonly #empty: T;
+  readonly #warn: Warn;
 
-  constructor(path: string, reader: Reader<T>, empty: T) {
+  constructor(path: string, reader: Reader<T>, empty: T, warn: Warn = () => undefined) {
     this.path = path;
     this.#reader = reader;
     this.#empty = empty;
+    this.#warn = warn;
   }
 
   /** @throws as readJsonFile */
   read(): T {
-    return readJsonFile(this.path, this.#reader) ?? this.#empty;
+    const content = readJsonFile(this.path, this.#reader);
+    if (content === undefined) warnIfInaccessible(this.#warn, this.path);
+    return content ?? this.#empty;
   }
 
   /**
@@ -69,7 +74,7 @@ export class SharedFile<T> {
   change(change: (content: T) => T): void {
     const before = this.read();
     if (change(before) === before) return;
-    inOwnFolder(this.path, () =>
+    writeInOwnFolder(dirname(this.path), () =>
       whileLocked(this.path, () => {
         const latest = this.read();
         const changed = change(latest);
@@ -81,18 +86,6 @@ export class SharedFile<T> {
 
 function writeText(path: string, value: unknown): void {
   writeWholeFile(path, `${JSON.stringify(value, undefined, 2)}\n`, { isReplacing: true });
-}
-
-function inOwnFolder(path: string, write: () => void): void {
-  const folder = dirname(path);
-  try {
-    makePrivateFolder(folder);
-    write();
-  } catch (error) {
-    if (!(error instanceof CommandError) || error.exit !== 'usage') throw error;
-    // Nobody has chosen this file, so nobody can choose another.
-    throw usage(error.message, `letterlock keeps files of its own in ${folder}, which must be writable`);
-  }
 }
 
 export const anyText = matching(/^[^]*$/, 'text');

@@ -2,9 +2,11 @@
 import { join } from 'node:path';
 import type { Keyset } from '@letterlock/crypto';
 import { answer, hash, integer, optional } from '@letterlock/protocol';
+import { suggest } from '../advice.ts';
 import { CommandError, usage } from '../exit-status.ts';
 import { shownName } from '../given.ts';
 import { anyText, recordOf, SharedFile } from './json-file.ts';
+import { storeOrWarn, type Warn } from './own-folder.ts';
 import { shellWord } from '../shell-word.ts';
 
 const seenKeyset = answer({
@@ -34,10 +36,12 @@ export function isIdentityId(text: string): boolean {
 export class KnownIdentitiesFile {
   readonly path: string;
   readonly #file: SharedFile<Content>;
+  readonly #warn: Warn;
 
-  constructor(folder: string) {
+  constructor(folder: string, warn: Warn = () => undefined) {
+    this.#warn = warn;
     this.path = join(folder, 'known-identities.json');
-    this.#file = new SharedFile(this.path, form, { names: {}, keysets: {} });
+    this.#file = new SharedFile(this.path, form, { names: {}, keysets: {} }, warn);
   }
 
   names(): Readonly<Record<string, string>> {
@@ -56,7 +60,7 @@ export class KnownIdentitiesFile {
     if (Object.hasOwn(names, text)) return names[text]!;
     throw usage(
       `Cannot find ${shownName(text)}: no identity is pinned under this name`,
-      `pin it with: letterlock identity show ID --pin ${shownName(text) === text ? shellWord(text) : 'NAME'}`,
+      `pin it with: ${suggest(`identity show ID --pin ${shownName(text) === text ? shellWord(text) : 'NAME'}`)}`,
     );
   }
 
@@ -80,8 +84,14 @@ export class KnownIdentitiesFile {
     });
   }
 
-  /** Remembers a verified keyset, unless a newer one is known: another run may have seen that meanwhile. */
+  /** Remembers a verified keyset, unless a newer one is known: another run may have seen that meanwhile. Warns if the folder is read-only. */
   see(keyset: Keyset): void {
+    const consequence =
+      "Other people's current keys are not remembered, so a rollback to an older key would go unnoticed";
+    storeOrWarn(this.#warn, consequence, () => this.#store(keyset));
+  }
+
+  #store(keyset: Keyset): void {
     this.#file.change((content) => {
       const before = Object.hasOwn(content.keysets, keyset.id) ? content.keysets[keyset.id] : undefined;
       if (before !== undefined && before.seq > keyset.seq) return content;

@@ -6,6 +6,7 @@
 import { join } from 'node:path';
 import { answer, array, boolean, imageDigest, integer, matching, optional, seconds } from '@letterlock/protocol';
 import { anyText, recordOf, SharedFile } from './json-file.ts';
+import type { Warn } from './own-folder.ts';
 
 /** Commitment of one admin's share; the pin of it is what stops a substituted seal configuration. */
 const sharePin = answer({
@@ -57,19 +58,28 @@ const knownServer = answer({
   checkpoint: optional(integer()),
   /** Boot fingerprint → when that process was last seen sealed with a share from here. */
   waiting: optional(recordOf(seconds)),
+  /** Set by `trust add --address`: commands without an address use this one, in this order and with these `--dial` values. */
+  remembered: optional(answer({ order: integer(), dial: array(anyText, Infinity) })),
 });
 export type KnownServer = ReturnType<typeof knownServer>;
 const knownServers = recordOf(knownServer);
 export type KnownServers = Readonly<Record<string, KnownServer>>;
+
+/** A service that commands use when they are given no address. */
+export interface RememberedService {
+  readonly fingerprint: string;
+  readonly addresses: readonly string[];
+  readonly dial: readonly string[];
+}
 
 /** Origin → pin, in `known-servers.json`. */
 export class KnownServersFile {
   readonly path: string;
   readonly #file: SharedFile<KnownServers>;
 
-  constructor(folder: string) {
+  constructor(folder: string, warn?: Warn) {
     this.path = join(folder, 'known-servers.json');
-    this.#file = new SharedFile(this.path, knownServers, {});
+    this.#file = new SharedFile(this.path, knownServers, {}, warn);
   }
 
   all(): KnownServers {
@@ -96,6 +106,38 @@ export class KnownServersFile {
 
   put(origin: string, server: KnownServer): void {
     this.#file.change((all) => ({ ...all, [origin]: server }));
+  }
+
+  /**
+   * Remembers pinned addresses for commands that name none, instead of the earlier addresses of the same service.
+   * @param isOnly - Whether the addresses of other services are forgotten too.
+   */
+  remember(origins: readonly string[], dial: readonly string[], isOnly: boolean): void {
+    this.#file.change((all) => {
+      const fingerprint = all[origins[0]!]?.fingerprint;
+      const entries = Object.entries(all).map(([origin, server]): readonly [string, KnownServer] => {
+        const order = origins.indexOf(origin);
+        if (order >= 0) return [origin, { ...server, remembered: { order, dial } }];
+        const { remembered: _, ...forgotten } = server;
+        return [origin, isOnly || server.fingerprint === fingerprint ? forgotten : server];
+      });
+      return Object.fromEntries(entries);
+    });
+  }
+
+  /** Lists the services whose addresses are remembered. */
+  remembered(): readonly RememberedService[] {
+    const entries = Object.entries(this.all())
+      .flatMap(([origin, { fingerprint, remembered }]) => (remembered ? [{ origin, fingerprint, ...remembered }] : []))
+      .toSorted((a, b) => a.order - b.order);
+    return Array.from(
+      Map.groupBy(entries, ({ fingerprint }) => fingerprint),
+      ([fingerprint, own]) => ({
+        fingerprint,
+        addresses: own.map(({ origin }) => origin),
+        dial: own[0]!.dial,
+      }),
+    );
   }
 
   /** Changes the entry of each address of an installation. */

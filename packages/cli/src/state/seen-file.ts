@@ -1,6 +1,7 @@
 /** What each service has shown before, so that another answer does not pass unnoticed. @module */
 import { array, hash, integer, type Reader } from '@letterlock/protocol';
 import { recordOf, SharedFile } from './json-file.ts';
+import type { Warn } from './own-folder.ts';
 
 type Content<T> = Readonly<Record<string, Readonly<Record<string, T>>>>;
 
@@ -17,9 +18,9 @@ export class SeenFile<T> {
   readonly #isNews: (value: T, before: T) => boolean;
 
   /** @param isNews - whether a value takes the place of the one that is there */
-  constructor(path: string, value: Reader<T>, isNews: (value: T, before: T) => boolean) {
+  constructor(path: string, value: Reader<T>, isNews: (value: T, before: T) => boolean, warn?: Warn) {
     this.path = path;
-    this.#file = new SharedFile(path, recordOf(recordOf(value)), {});
+    this.#file = new SharedFile(path, recordOf(recordOf(value)), {}, warn);
     this.#isNews = isNews;
   }
 
@@ -38,12 +39,12 @@ export class SeenFile<T> {
 }
 
 /** The highest version of each secret, by path: an older one must not pass for the latest after a rollback. */
-export const seenVersions = (path: string): SeenFile<number> =>
-  new SeenFile(path, integer(1), (version, before) => version > before);
+export const seenVersions = (path: string, warn?: Warn): SeenFile<number> =>
+  new SeenFile(path, integer(1), (version, before) => version > before, warn);
 
 /** Whom this user has accepted as keepers or readers of SecretBindings, by `namespace/name`: what is written for one is encrypted to them alone. */
-export const seenHolders = (path: string): SeenFile<readonly string[]> =>
-  new SeenFile(path, array(hash, Infinity, 1), (ids, before) => ids.join() !== before.join());
+export const seenHolders = (path: string, warn?: Warn): SeenFile<readonly string[]> =>
+  new SeenFile(path, array(hash, Infinity, 1), (ids, before) => ids.join() !== before.join(), warn);
 
 /** A member of its own: a path could be called like one that every object has. */
 function own<T>(record: Readonly<Record<string, T>>, name: string): T | undefined {

@@ -13,7 +13,7 @@ import {
 import { connect } from '../connect.ts';
 import { deliveryOf, deliveryOptions } from '../delivery.ts';
 import { CommandError, usage } from '../exit-status.ts';
-import { readRegularFile, withoutLineEnd } from '../files/read-file.ts';
+import { readInputFile, withoutLineEnd } from '../files/read-file.ts';
 import { checkWrapId, nameAndId, required } from '../people.ts';
 import { defineVerb } from '../verb.ts';
 
@@ -68,7 +68,7 @@ export const verb = defineVerb({
 
 function readDocument<T>(reader: Reader<T>, path: string, limitBytes: number, what: string) {
   // What an editor or a shell put around it is no part of the document.
-  const bytes = withoutLineEnd(toUtf8(readRegularFile(path, limitBytes, what).bytes));
+  const bytes = withoutLineEnd(toUtf8(readInputFile(path, limitBytes, what).bytes));
   return translateProblem(
     () => ({ document: reader(parseCanonical(bytes), ''), bytes }),
     ({ message }) => usage(`Cannot read ${what}: ${message}`, 'give the file exactly as it was sent or received'),

@@ -4,7 +4,7 @@
  * @module
  */
 import { rmSync } from 'node:fs';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { createIdentity, inspectServer } from '@letterlock/client';
 import type { RunningServer } from '@letterlock/server/main';
 import { connect, pin } from '../connect.ts';
@@ -17,6 +17,7 @@ import { makePrivateFolder, writeWholeFile } from '../files/write-file.ts';
 import { fetchKeyset } from '../people.ts';
 import { Output } from '../output.ts';
 import { KnownServersFile } from '../state/known-servers.ts';
+import { writeInOwnFolder } from '../state/own-folder.ts';
 import { defineVerb } from '../verb.ts';
 import { startFailure } from './server.ts';
 
@@ -43,6 +44,8 @@ export const verb = defineVerb({
     const port = portOf(options.port);
     const folder = devFolder(context.folders);
     await refuseSecond(context, folder);
+    // Other terminals find the profiles in this folder, so a temporary one would not do.
+    writeInOwnFolder(dirname(folder), () => makePrivateFolder(folder));
     rmSync(folder, { recursive: true, force: true });
     await using end = new AsyncDisposableStack();
     end.defer(() => rmSync(folder, { recursive: true, force: true }));

@@ -2,15 +2,16 @@
 import { statSync } from 'node:fs';
 import { inspectServer, type ServerInspection } from '@letterlock/client';
 import { lifetimes } from '@letterlock/protocol';
+import { suggest } from '../advice.ts';
 import { checkFingerprint, readIdentity, clientFor } from '../connect.ts';
 import type { Context } from '../context.ts';
 import { endingOf, fixUnknownAddress } from '../exit-status.ts';
 import { fail, ok, showFindings, warn, type Finding } from '../findings.ts';
+import { isPipePath } from '../given.ts';
 import { registeredKeyset } from '../next-keyset.ts';
 import { nameAndId } from '../people.ts';
 import { isCardUri } from '../pkcs11/pkcs11-uri.ts';
 import { knownServer, readService, type Service } from '../service.ts';
-import { shellWord } from '../shell-word.ts';
 import { formatTime } from '../time-text.ts';
 import { defineVerb } from '../verb.ts';
 
@@ -69,6 +70,7 @@ async function checkKey(context: Context): Promise<Finding> {
     }
     const { id } = await readIdentity(context, { needsPrivate: false });
     if (isCardUri(keyPath)) return ok(check, `on a card, id ${id}`);
+    if (isPipePath(keyPath)) return ok(check, `from a pipe, id ${id}`);
     const mode = (statSync(keyPath).mode & 0o777).toString(8);
     return ok(check, `${keyPath} (mode ${mode}), id ${id}`);
   } catch (error) {
@@ -96,7 +98,7 @@ async function checkReceivingKey(context: Context): Promise<readonly Finding[]> 
       fail(
         'key',
         `${keyPath} is an older copy: keyset number ${registered.seq} is registered, and its receiving key is not in this file`,
-        `take the newest copy of it; if that is lost, receive with this one again: letterlock identity register --key ${shellWord(keyPath)}`,
+        `take the newest copy of it; if that is lost, receive with this one again: ${suggest('identity register')}`,
       ),
     ];
   } catch {
@@ -118,7 +120,7 @@ function checkClaims(context: Context): readonly Finding[] {
       return warn(
         check,
         `the open of ${id} by ${nameAndId(context, reader)} at ${origin} is not finished`,
-        `resume it with that key before its window is over: letterlock open ${id}`,
+        `resume it with that key before its window is over: ${suggest(`open ${id}`, { address: [origin] })}`,
       );
     } catch (error) {
       return failure(check, error);
@@ -209,13 +211,13 @@ async function checkPin(context: Context, service: Service, shown: ServerInspect
   }
   const pinned = trust ?? knownServer(context, service)?.fingerprint;
   if (pinned === undefined)
-    return warn(check, 'this service is not pinned', 'compare its fingerprint, then: letterlock trust add');
+    return warn(check, 'this service is not pinned', `compare its fingerprint, then: ${suggest('trust add')}`);
   if (shown.fingerprint === undefined) return warn(check, `${pinned} is pinned, the service has no key yet`);
   if (shown.fingerprint !== pinned) {
     return fail(
       check,
       `${pinned} is expected, the service shows ${shown.fingerprint}`,
-      'compare with who runs it; a restarted transient service is a new instance: letterlock trust add --replace',
+      `compare with who runs it; a restarted transient service is a new instance: ${suggest('trust add --replace')}`,
     );
   }
   return shown.isSigned ? ok(check, `${pinned}, signed`) : warn(check, `${pinned}, not signed while sealed`);
@@ -225,5 +227,6 @@ function failure(check: string, error: unknown): Finding {
   const [found = '', ...fix] = endingOf(error)
     .line.replace(/^letterlock: /, '')
     .split('; ');
-  return fail(check, found, fix.join('; ') || undefined);
+  const others = fix.filter((part) => !part.includes(`"${suggest('doctor')}"`));
+  return fail(check, found, others.join('; ') || undefined);
 }

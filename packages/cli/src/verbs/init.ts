@@ -4,6 +4,7 @@
  * @module
  */
 import { inspectServer, type Identity } from '@letterlock/client';
+import { suggest } from '../advice.ts';
 import { noteKept, orWarn } from '../after-success.ts';
 import { attestedIdentity, pinBootIdentities } from '../boot-identities.ts';
 import { checkFingerprint, otherPin, pin, readIdentity, clientFor } from '../connect.ts';
@@ -12,6 +13,7 @@ import { CommandError, usage } from '../exit-status.ts';
 import { isAdminName, makeAdmin, pinAdminNames, readAdminCertificates } from '../files/admin-files.ts';
 import { required } from '../people.ts';
 import { readService, type Service } from '../service.ts';
+import { storeOrWarn } from '../state/own-folder.ts';
 import { defineVerb } from '../verb.ts';
 
 const cardExample = 'pkcs11:token=alice;object=admin?module-path=/usr/lib/x86_64-linux-gnu/opensc-pkcs11.so';
@@ -58,7 +60,7 @@ export const verb = defineVerb({
       throw new CommandError(
         'usage',
         `Cannot initialise ${origin}: it is ${before.state}`,
-        'pin it with "letterlock trust add"',
+        `pin it with "${suggest('trust add')}"`,
       );
     }
     using client = clientFor(identity, { address, trust: { onFirstContact: () => false } });
@@ -99,12 +101,19 @@ async function pinNew(
   if (trust !== undefined && trust !== fingerprint) throw otherPin(origin, trust, fingerprint);
   context.output.note(`Initialised: ${threshold} of ${holders} admins unseal.`);
   const { attested, isOfCluster } = await requireBoot(context, o, fingerprint);
-  pin(context, shown, fingerprint);
   const identities = attested === undefined ? [] : [...new Set([attested, ...o.trusted])];
-  pinBootIdentities(context, fingerprint, identities);
+  // The service is initialised now, so the admin must see its fingerprint even if it cannot be stored.
+  const isPinned = storeOrWarn(
+    (text) => context.output.warn(text),
+    'The service is not pinned, so write down its fingerprint',
+    () => {
+      pin(context, shown, fingerprint);
+      pinBootIdentities(context, fingerprint, identities);
+    },
+  );
   context.output.result({ address: origin, fingerprint, admins: holders, threshold, bootIdentities: identities }, [
     ['fingerprint', fingerprint],
-    ['pinned for', origin],
+    ['pinned for', isPinned ? origin : undefined],
     ['attested by', identities],
     ['attested', identities.length > 0 ? undefined : isOfCluster ? byCluster : byNothing],
     ['next', 'each admin: letterlock trust add, then letterlock share check; nothing is stored before all have'],

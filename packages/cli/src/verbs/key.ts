@@ -7,11 +7,11 @@ import { toUtf8, translateProblem } from '@letterlock/protocol';
 import { noteKept } from '../after-success.ts';
 import { readIdentity, readKeys, requireKeyFile } from '../connect.ts';
 import type { Context } from '../context.ts';
-import { usage } from '../exit-status.ts';
+import { CommandError, usage } from '../exit-status.ts';
 import { selfSignedPem } from '../files/admin-files.ts';
 import { findKey, importKey, type FoundKey } from '../files/import-key.ts';
 import { checkNewKeyFile, permissionProblem, writeNewKeyFile } from '../files/key-file.ts';
-import { readRegularFile, readStream, withoutLineEnd } from '../files/read-file.ts';
+import { readInputFile, readStream, withoutLineEnd } from '../files/read-file.ts';
 import { makePrivateFolder, writeWholeFile } from '../files/write-file.ts';
 import { checkName } from '../people.ts';
 import { isCardUri } from '../pkcs11/pkcs11-uri.ts';
@@ -52,7 +52,7 @@ export const generateKey = defineVerb({
       throw usage('Cannot make a key: an Ed25519 key cannot receive', 'leave --single out');
     const ownPath = requireKeyFile(options.out ?? (await context.settings()).keyPath, 'make a key');
     const path = ownPath ?? join(context.folders.config, defaultKeyFile);
-    if (ownPath === undefined) makePrivateFolder(dirname(path));
+    if (ownPath === undefined) makeDefaultKeyFolder(dirname(path));
     checkNewKeyFile(path, options.force);
     const identity = createIdentity({ ...of, isSingleKey: options.single });
     const kept = writeNewKeyFile(path, identity, options.force);
@@ -65,6 +65,14 @@ export const generateKey = defineVerb({
     context.output.note('Nobody can make this key again: keep a copy where only you can read it.');
   },
 });
+
+function makeDefaultKeyFolder(folder: string): void {
+  try {
+    makePrivateFolder(folder);
+  } catch (error) {
+    throw error instanceof CommandError ? usage(error.message, 'name a key file in another folder with --out') : error;
+  }
+}
 
 export const showKey = defineVerb({
   description:
@@ -176,7 +184,7 @@ export const importFile = defineVerb({
     const path = requireKeyFile(options.out ?? (await context.settings()).keyPath, 'import');
     if (path === undefined) throw usage('Cannot import: no key file is named', 'name it with --out');
     checkNewKeyFile(path, options.force);
-    const { bytes, stats } = readRegularFile(source, limitBytes, 'the key to import');
+    const { bytes, stats } = readInputFile(source, limitBytes, 'the key to import');
     using file = SecretBytes.take(bytes);
     const found = findKey(file.expose());
     using _ = SecretBytes.take(found.bytes);
@@ -222,6 +230,6 @@ async function readPassphrase(context: Context, file: string | undefined): Promi
   const bytes =
     file === '-'
       ? await readStream(context.input, passphraseBytes, 'the passphrase')
-      : readRegularFile(file, passphraseBytes, 'the passphrase').bytes;
+      : readInputFile(file, passphraseBytes, 'the passphrase').bytes;
   return withoutLineEnd(toUtf8(bytes));
 }

@@ -6,6 +6,7 @@ import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { MissingKeyError, type OpenedWrap, type Receipt } from '@letterlock/client';
 import { isProblemError, limits } from '@letterlock/protocol';
+import { suggest } from '../advice.ts';
 import { orWarn, sentenceOf } from '../after-success.ts';
 import { connect, type Connected } from '../connect.ts';
 import type { Context } from '../context.ts';
@@ -17,6 +18,7 @@ import { explainRefusal } from '../refusals.ts';
 import { describeState } from '../receipts.ts';
 import { shellWord } from '../shell-word.ts';
 import type { Claim } from '../state/claims.ts';
+import { storeOrWarn } from '../state/own-folder.ts';
 import { formatTime } from '../time-text.ts';
 import { defineVerb, type OptionValues } from '../verb.ts';
 
@@ -70,6 +72,7 @@ interface Opening {
 async function openAndDeliver(context: Context, connected: Connected, opening: Opening): Promise<void> {
   const { id, kept, delivery, chosen, writer } = opening;
   let claim = kept;
+  let isResumable = true;
   let until: number | undefined;
   using _ = delivery;
   try {
@@ -91,7 +94,14 @@ async function openAndDeliver(context: Context, connected: Connected, opening: O
             fingerprint: connected.fingerprint,
             reader: connected.identity.id,
           };
-          context.claims.save(claim);
+          const sent = claim;
+          // The purpose of --no-ack is to open the wrap again later, which needs the stored claim.
+          if (!chosen.ack) return context.claims.save(sent);
+          isResumable = storeOrWarn(
+            (text) => context.output.warn(text),
+            'This open cannot be resumed, so the content is lost if it is interrupted',
+            () => context.claims.save(sent),
+          );
         },
       }),
     );
@@ -102,12 +112,17 @@ async function openAndDeliver(context: Context, connected: Connected, opening: O
       chosen.ack ? undefined : `not acknowledged; the same command opens it again${end}`,
     );
     if (!chosen.ack) return;
-    const saved = remember(context, claim!, delivery);
+    const saved = isResumable ? remember(context, claim!, delivery) : claim!;
     await acknowledge(context, () => opened.acknowledge(), saved, { ...opened, file: delivery.file });
   } catch (cause) {
     const next = claim === undefined ? '' : ' before you open it without --from: its window ends soon';
     const error = writer.explain(cause, `find out who that is${next}`);
-    throw forget(context, { claim, isResumed: kept !== undefined }, explainFailure(context, claim, error, until));
+    if (!isResumable && kept === undefined) throw explainRefusal(context, 'open', withoutResuming(error, until));
+    throw forget(
+      context,
+      { claim, isResumed: kept !== undefined },
+      explainFailure(context, { claim, chosen }, error, until),
+    );
   }
 }
 
@@ -199,14 +214,19 @@ function checkClaim(context: Context, claim: Claim | undefined, { service, finge
 }
 
 /** Adds how to resume to what interrupted, and until when it can be, once the content has come. */
-function explainFailure(context: Context, claim: Claim | undefined, error: unknown, until?: number): unknown {
+function explainFailure(
+  context: Context,
+  { claim, chosen }: { readonly claim: Claim | undefined; readonly chosen: Options },
+  error: unknown,
+  until?: number,
+): unknown {
   const explained = explainRefusal(context, 'open', error);
   if (claim === undefined || explained !== error || isProblemError(error)) return explained;
   const { name = '', message = '' } = (error ?? {}) as { readonly name?: string; readonly message?: string };
   const isInterrupted = context.signal.aborted || name === 'AbortError';
   if (isInterrupted || name === 'ConnectionError') {
     const kept = `${isInterrupted ? 'Interrupted' : message}: the claim ${claim.cid} is kept`;
-    const next = `resume with: letterlock open ${claim.id}`;
+    const next = `resume with: ${suggest(`open ${claim.id}${repeatedOptions(chosen)}`)}`;
     return new CommandError(isInterrupted ? 'interrupted' : 'unavailable', kept, next, error);
   }
   if (error instanceof CommandError && until !== undefined) {
@@ -214,6 +234,22 @@ function explainFailure(context: Context, claim: Claim | undefined, error: unkno
     return new CommandError(error.exit, error.message, next, error);
   }
   return error;
+}
+
+/** Once the content has arrived for a claim that is not stored, repeating the command cannot help. */
+function withoutResuming(error: unknown, until: number | undefined): unknown {
+  if (!(error instanceof CommandError) || until === undefined) return error;
+  return new CommandError(error.exit, error.message, 'ask the writer to wrap it again', error);
+}
+
+/** Without these, the resumed command would print the secret, accept any writer, or burn the wrap. */
+function repeatedOptions({ out, force, from, ack }: Options): string {
+  return [
+    out === undefined ? '' : ` --out ${shellWord(out)}`,
+    force ? ' --force' : '',
+    from === undefined ? '' : ` --from ${shellWord(from)}`,
+    ack ? '' : ' --no-ack',
+  ].join('');
 }
 
 /** A claim that the service refused for good is of no use; every other one may still be needed. */

@@ -2,13 +2,14 @@
 import { rotateIdentity, type Evidence } from '@letterlock/client';
 import { readCertificate, readPemText } from '@letterlock/crypto';
 import { encodeBase64url, limits } from '@letterlock/protocol';
+import { suggest } from '../advice.ts';
 import { orWarn } from '../after-success.ts';
 import { connect, clientFor, readKeys, requireKeyFile, type Connected } from '../connect.ts';
 import type { Context } from '../context.ts';
 import { CommandError, explainProblem, usage } from '../exit-status.ts';
 import { readKeyFile, writeKeyFile } from '../files/key-file.ts';
 import { whileLocked } from '../files/lock-file.ts';
-import { readRegularFile, readTextFile } from '../files/read-file.ts';
+import { readInputFile, readTextFile } from '../files/read-file.ts';
 import { nextKeyset, registeredKeyset, rememberOwn, warnOfOtherCopy } from '../next-keyset.ts';
 import { checkName } from '../people.ts';
 import { shellWord } from '../shell-word.ts';
@@ -17,7 +18,7 @@ import { defineVerb, type OptionValues } from '../verb.ts';
 const options = {
   '--name <name>': 'your name, for display to others; pinned here for your id',
   '--admin-key <key>': 'evidence: key file or card of an admin, who signs for your id',
-  '--evidence <file>': 'evidence: what an admin wrote with "letterlock identity admit --out"',
+  '--evidence <file>': 'evidence: what an admin wrote with "letterlock identity admit ID --out FILE"',
   '--chain <file>': 'evidence: certificate chain in PEM, leaf first, to a CA that the service knows',
 } as const;
 
@@ -62,7 +63,7 @@ function pinOwnName({ knownIdentities, output }: Context, name: string, id: stri
   const pinned = Object.hasOwn(names, name) ? names[name] : undefined;
   if (pinned !== undefined && pinned !== id) {
     output.warn(
-      `The name ${name} still means ${pinned} here. If that was your key: letterlock identity show ${id} --pin ${shellWord(name)} --force`,
+      `The name ${name} still means ${pinned} here. If that was your key: ${suggest(`identity show ${id} --pin ${shellWord(name)} --force`)}`,
     );
   } else if (knownIdentities.nameOf(id) === undefined) knownIdentities.pin(name, id, false);
 }
@@ -98,7 +99,7 @@ async function signAsAdmin(
 
 function readChain(path: string): readonly string[] {
   const limitBytes = limits.certificateChainLength * limits.certificateBytes * 2;
-  const text = readPemText(readRegularFile(path, limitBytes, 'the certificate chain').bytes);
+  const text = readPemText(readInputFile(path, limitBytes, 'the certificate chain').bytes);
   const blocks = text.match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g) ?? [];
   if (blocks.length === 0) throw usage(`Cannot read the certificate chain: ${path} has no PEM certificate`);
   return blocks.map((block) => encodeBase64url(readCertificate(block).der));
@@ -120,7 +121,7 @@ export const rotateKey = defineVerb({
       throw new CommandError(
         'denied',
         'Cannot rotate: the service does not know the newest keyset of this key',
-        'register it first: letterlock identity register; the key of an admin has none',
+        `register it first: ${suggest('identity register')}; the key of an admin has none`,
       );
     }
     warnOfOtherCopy(context, identity, registered);
@@ -137,7 +138,7 @@ export const rotateKey = defineVerb({
       .catch((error: unknown) => {
         // The service may have taken it all the same, and somebody seal to it: the new key is never taken back.
         context.output.warn(
-          `The new key stays in ${keyPath}, beside the older ones. Register it with: letterlock identity register --key ${shellWord(keyPath)}`,
+          `The new key stays in ${keyPath}, beside the older ones. Register it with: ${suggest('identity register', { key: keyPath })}`,
         );
         throw error;
       });

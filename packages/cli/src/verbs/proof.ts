@@ -5,7 +5,7 @@ import { headerNames, isRequestPath, limits } from '@letterlock/protocol';
 import { otherPin, readIdentity, trustedFingerprint, warnOfUnknownAddress } from '../connect.ts';
 import type { Context } from '../context.ts';
 import { usage } from '../exit-status.ts';
-import { readRegularFile } from '../files/read-file.ts';
+import { readInputFile } from '../files/read-file.ts';
 import { required } from '../people.ts';
 import { serviceOf } from '../service.ts';
 import { defineVerb } from '../verb.ts';
@@ -34,7 +34,7 @@ export const verb = defineVerb({
     if (!methods.includes(method))
       throw usage('Cannot sign: --method is not known', `known are: ${methods.join(', ')}`);
     const identity = await readIdentity(context);
-    const body = options.body === undefined ? '' : readRegularFile(options.body, limits.bodyBytes, 'the body').bytes;
+    const body = options.body === undefined ? '' : readInputFile(options.body, limits.bodyBytes, 'the body').bytes;
     const { nonce, serverSeconds } =
       options.nonce === undefined
         ? await fetchNonce(context, origin)
@@ -78,7 +78,9 @@ async function fetchNonce(context: Context, origin: string) {
 
 /** `--dial` is for the chosen address, which --url names again, or for that of --url where none is chosen. */
 async function dialledFor(context: Context, origin: string): Promise<ServiceAddress> {
-  const { addresses, dial } = await context.settings();
+  const { addresses, dial: given } = await context.settings();
+  const isRemembered = addresses.length === 0 && given.length === 0;
+  const dial = isRemembered ? (context.knownServers.find(origin)?.remembered?.dial ?? []) : given;
   const isForOrigin = addresses.every((address) => serviceOf(address).origins[0] === origin);
   return dial.length > 0 && isForOrigin ? { origin, addresses: dial } : origin;
 }

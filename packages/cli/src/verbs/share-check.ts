@@ -4,6 +4,7 @@
  * @module
  */
 import { inspectServer } from '@letterlock/client';
+import { suggest } from '../advice.ts';
 import { attestedIdentity, pinBootIdentities } from '../boot-identities.ts';
 import { attestByCluster } from '../cluster-attestation.ts';
 import { connect, pin, clientFor, type Connected } from '../connect.ts';
@@ -60,7 +61,7 @@ export const verb = defineVerb({
       ['generation', String(share.generation)],
       ['admin', identity.id],
       ['attested by', identities],
-      ['attested', isUnpinned ? 'by a cluster that is not pinned: letterlock trust cluster' : undefined],
+      ['attested', isUnpinned ? `by a cluster that is not pinned: ${suggest('trust cluster')}` : undefined],
       ['replica', notMet.map((each) => `${each}: check again when it serves, to pin what attests it`)],
       ['next', acked === undefined ? undefined : nextStep(context, missing)],
     ]);

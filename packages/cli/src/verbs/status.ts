@@ -1,5 +1,6 @@
 /** `letterlock status`: what a service says about itself, and whether it is the pinned one. @module */
 import { inspectServer } from '@letterlock/client';
+import { suggest } from '../advice.ts';
 import { checkFingerprint, otherPin, warnOfUnknownAddress } from '../connect.ts';
 import { rolledBackText } from './doctor.ts';
 import { exitStatus } from '../exit-status.ts';
@@ -72,6 +73,6 @@ async function replicaStates(service: Service, signal: AbortSignal) {
 }
 
 function pinText(isPinned: boolean, isSigned: boolean): string {
-  if (!isPinned) return 'not pinned: compare the fingerprint, then "letterlock trust add"';
+  if (!isPinned) return `not pinned: compare the fingerprint, then "${suggest('trust add')}"`;
   return isSigned ? 'pinned, and signed for this connection' : 'pinned, but a sealed service cannot prove it';
 }

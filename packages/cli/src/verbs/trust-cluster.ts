@@ -5,6 +5,7 @@
  */
 import { readClusterKeys } from '@letterlock/crypto';
 import { canonicalize, isImageDigest, translateProblem } from '@letterlock/protocol';
+import { suggest, suggestKubectl } from '../advice.ts';
 import type { Context } from '../context.ts';
 import { CommandError, usage } from '../exit-status.ts';
 import { readTextFile } from '../files/read-file.ts';
@@ -50,7 +51,7 @@ export const verb = defineVerb({
     const service = await readService(context);
     const known = knownServer(context, service);
     if (known === undefined) {
-      throw usage(`Cannot pin a cluster: ${service.origins[0]} itself is not pinned`, 'first: letterlock trust add');
+      throw usage(`Cannot pin a cluster: ${service.origins[0]} itself is not pinned`, `first: ${suggest('trust add')}`);
     }
     const { fingerprint } = known;
     const isReachable = given.jwks === undefined;
@@ -61,7 +62,10 @@ export const verb = defineVerb({
     const keys = translateProblem(
       () => readClusterKeys(facts.jwks).map(({ jwk }) => jwk),
       () =>
-        usage('Cannot pin the cluster: it shows no key that signs tokens', 'see: kubectl get --raw /openid/v1/jwks'),
+        usage(
+          'Cannot pin the cluster: it shows no key that signs tokens',
+          `see: ${suggestKubectl('get --raw /openid/v1/jwks')}`,
+        ),
     );
     if (before !== undefined && !given.replace) requireLike(before, facts, keys);
     const { kubeconfig, context: chosen } = isReachable ? await lastingChoice(given, context.environment) : {};

@@ -1,5 +1,6 @@
 /** `letterlock trust add`, `show`, `export` and `remove`: the pinned instance keys of services. @module */
 import { inspectServer, type ServerInspection } from '@letterlock/client';
+import { suggest } from '../advice.ts';
 import { pinBootIdentities } from '../boot-identities.ts';
 import {
   acceptFirstContact,
@@ -9,6 +10,7 @@ import {
   trustedFingerprint,
   warnOfUnknownAddress,
 } from '../connect.ts';
+import type { Context } from '../context.ts';
 import { CommandError, usage } from '../exit-status.ts';
 import { writeWholeFile } from '../files/write-file.ts';
 import { knownServer, readService, serviceOf, type Service } from '../service.ts';
@@ -23,7 +25,7 @@ export const showPin = defineVerb({
     const [origin] = service.origins;
     const known = knownServer(context, service);
     if (known === undefined)
-      throw usage(`Cannot show ${origin}: it is not pinned`, 'pin it with "letterlock trust add"');
+      throw usage(`Cannot show ${origin}: it is not pinned`, `pin it with "${suggest('trust add')}"`);
     const { fingerprint, instance, trustDomain, pinnedAt, shares = {}, bootIdentities = [], cluster } = known;
     context.output.result(
       {
@@ -94,14 +96,19 @@ export const removePin = defineVerb({
 });
 
 export const addPin = defineVerb({
-  description: 'Shows the fingerprint and asks; for scripts give it with --trust.',
+  description:
+    'Shows the fingerprint and asks; for scripts give it with --trust. An address given with --address is remembered, and ' +
+    'later commands use it unless --address, LETTERLOCK_ADDRESS or a profile names one. If several services are ' +
+    'remembered, commands ask you to name one.',
   options: {
+    '--default': 'remember only this service for commands without an address; other services stay pinned',
     '--replace': 'replace the pin of another instance, after you compared',
     '--boot-identity <fingerprint...>':
       'static identities that attest the replicas, to add to the pinned ones; a service that is pinned already is not asked',
   },
   examples: {
-    'letterlock trust add --address https://letterlock.example.com:8443': 'show the fingerprint, ask, pin',
+    'letterlock trust add --address https://letterlock.example.com:8443':
+      'show the fingerprint, ask, pin, and remember the address',
     'letterlock trust add --address https://a.example.com:8443 --address https://b.example.com:8443':
       'pin two replicas, which must show the same fingerprint',
     'letterlock trust add --trust KWYlWrz4ZyBmLN7j6_dFpeLI0DFzpiW6ZmGVYxVxPyI':
@@ -120,10 +127,13 @@ export const addPin = defineVerb({
       if (trust !== undefined && trust !== known.fingerprint)
         throw otherPin(service.origins.join(', '), known.fingerprint, trust);
       pinBootIdentities(context, known.fingerprint, identities);
+      const origins = service.origins.filter((origin) => context.knownServers.find(origin) !== undefined);
+      const remembered = await rememberAddresses(context, origins, options.default);
       const pinned = context.knownServers.installation(known.fingerprint).bootIdentities;
       context.output.result({ address: service.origins[0], fingerprint: known.fingerprint, bootIdentities: pinned }, [
         ['fingerprint', known.fingerprint],
         ['attested by', pinned],
+        ['remembered', remembered],
       ]);
       return;
     }
@@ -159,6 +169,7 @@ export const addPin = defineVerb({
     for (const shown of signed) pin(context, shown, fingerprint);
     pinBootIdentities(context, fingerprint, identities);
     const pinned = [...new Set(signed.map(({ address }) => address))];
+    const remembered = await rememberAddresses(context, pinned, options.default);
     const others = service.origins.filter((origin) => !pinned.includes(origin));
     context.output.result(
       { address: one.address, fingerprint, instance: one.instance, trustDomain: one.trustDomain, addresses: pinned },
@@ -166,12 +177,32 @@ export const addPin = defineVerb({
         ['fingerprint', fingerprint],
         ['pinned for', pinned],
         ['trust domain', one.trustDomain],
+        ['remembered', remembered],
         ['not pinned', others.map((origin) => `${origin}: not reached, or sealed; it must have the same`)],
       ],
     );
     for (const shown of signed) warnOfUnknownAddress(context, shown);
   },
 });
+
+/**
+ * Remembers addresses that were given with `--address`. One from a profile or a variable is remembered only on request,
+ * so that a command without that profile does not reach its service by accident.
+ * @returns What later commands will do, or undefined if nothing changed.
+ */
+async function rememberAddresses(
+  context: Context,
+  origins: readonly string[],
+  isDefault: boolean,
+): Promise<string | undefined> {
+  const { addresses, dial, isAddressOption } = await context.settings();
+  if (isAddressOption !== true && !isDefault) return undefined;
+  const earlier = addresses.length === 0 ? context.knownServers.find(origins[0]!)?.remembered?.dial : undefined;
+  context.knownServers.remember(origins, dial.length > 0 ? dial : (earlier ?? []), isDefault);
+  return context.knownServers.remembered().length === 1
+    ? 'later commands need no --address'
+    : `other services are remembered too, so give --address, or choose this one: ${suggest('trust add --default')}`;
+}
 
 type Signed = ServerInspection & { readonly fingerprint: string };
 

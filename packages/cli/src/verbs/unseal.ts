@@ -1,5 +1,6 @@
 /** `letterlock unseal`: gives the own share to every process behind the addresses, and says who is missing at which; `seal`. @module */
 import { setTimeout as pause } from 'node:timers/promises';
+import { suggest } from '../advice.ts';
 import { orWarn } from '../after-success.ts';
 import { attestationResult, type ClusterAttestation, type ClusterKnowledge } from '../cluster-attestation.ts';
 import { checkFingerprint, connect, readIdentity, trustedFingerprint } from '../connect.ts';
@@ -89,7 +90,7 @@ function clusterOf(
   const isChosen = given.kubeconfig !== undefined || given.context !== undefined;
   if (pin === undefined) {
     if (!isChosen && !given.offline) return undefined;
-    throw usage('Cannot ask a cluster: none is pinned for this service', 'pin it with "letterlock trust cluster"');
+    throw usage('Cannot ask a cluster: none is pinned for this service', `pin it with "${suggest('trust cluster')}"`);
   }
   if (given.offline || (!isChosen && !pin.isReachable)) return { pin, kubectl: undefined };
   return { pin, kubectl: kubectlOf(isChosen ? given : pin) };

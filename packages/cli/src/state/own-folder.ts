@@ -1,0 +1,66 @@
+/** Errors and warnings for the folders in which the command line stores pins and state. @module */
+import { accessSync, constants } from 'node:fs';
+import { dirname } from 'node:path';
+import { CommandError } from '../exit-status.ts';
+import { makePrivateFolder } from '../files/write-file.ts';
+
+/** Reports a problem that does not stop the command. */
+export type Warn = (text: string) => void;
+
+const advice = 'set HOME, or XDG_CONFIG_HOME and XDG_STATE_HOME, to a folder that you can write';
+const unwritableCodes: ReadonlySet<string> = new Set(['EACCES', 'EPERM', 'EROFS', 'ENOENT', 'ENOTDIR']);
+
+/**
+ * Creates a folder if it is missing, and writes in it.
+ * @throws A usage error that says how to choose a different folder.
+ */
+export function writeInOwnFolder(folder: string, write: () => void): void {
+  try {
+    makePrivateFolder(folder);
+    write();
+  } catch (error) {
+    if (!(error instanceof CommandError) || error.exit !== 'usage') throw error;
+    // The user did not choose this file, so the usual advice to name another one would not help.
+    throw new CommandError('usage', error.message, advice, error.cause);
+  }
+}
+
+/**
+ * Stores something that the command can do without. If the folder is missing or read-only, this warns instead.
+ * @param consequence - A clause that says which protection is lost.
+ * @returns Whether it was stored.
+ * @throws Any other failure, such as a full disk or a corrupt file.
+ */
+export function storeOrWarn(warn: Warn, consequence: string, store: () => void): boolean {
+  try {
+    store();
+    return true;
+  } catch (error) {
+    if (!(error instanceof CommandError) || !unwritableCodes.has(codeOf(error.cause))) throw error;
+    warn(`${consequence}. ${error.message.replace(/; nothing was left behind$/, '')}; ${advice}.`);
+    return false;
+  }
+}
+
+/** Warns if a file seems to be absent only because the user may not enter one of the folders above it. */
+export function warnIfInaccessible(warn: Warn, path: string): void {
+  let closed: string | undefined;
+  for (let folder = dirname(path); folder !== dirname(folder) && isDenied(folder); folder = dirname(folder)) {
+    closed = folder;
+  }
+  if (closed === undefined) return;
+  warn(`Cannot read ${closed}: permission denied. Any profiles, pins and rollback checks stored there are not used.`);
+}
+
+function isDenied(folder: string): boolean {
+  try {
+    accessSync(`${folder}/`, constants.X_OK);
+    return false;
+  } catch (error) {
+    return codeOf(error) === 'EACCES';
+  }
+}
+
+function codeOf(error: unknown): string {
+  return (error as { readonly code?: string } | undefined)?.code ?? '';
+}
