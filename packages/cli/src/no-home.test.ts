@@ -108,10 +108,10 @@ test('never looks for pins in the working folder when HOME is empty', () => {
 
 test('runs for a user without a home', () => {
   const conditions = ['--conditions=@letterlock/source', '--disable-warning=ExperimentalWarning'];
-  const words = [...conditions, join(import.meta.dirname, 'main.ts'), 'key', 'show', '--key', '~/none.key'];
+  const given = [...conditions, join(import.meta.dirname, 'main.ts'), 'key', 'show', '--key', '~/none.key'];
   // Only root may become somebody else; others keep their home, and the program runs all the same.
   const who = process.getuid?.() === 0 ? { uid: 1_000_680_000, gid: 0 } : {};
-  const { status, stderr } = spawnSync(process.execPath, words, {
+  const { status, stderr } = spawnSync(process.execPath, given, {
     encoding: 'utf8',
     env: { PATH: '/usr/bin' },
     ...who,

@@ -123,10 +123,10 @@ function placesOf(
   return { addresses: listOf(sources[from]?.address), dial: listOf(dial) };
 }
 
-/** Several in one text are separated by commas or spaces. */
+/** Splits at commas, and at a space before a URL or a port. Other text may be a misplaced passphrase, not a host name. */
 function listOf(given: string | readonly string[] | undefined): readonly string[] {
   const texts = given === undefined ? [] : typeof given === 'string' ? [given] : given;
-  return texts.flatMap((text) => text.trim().split(/\s*,\s*|\s+/));
+  return texts.flatMap((text) => text.trim().split(/\s*,\s*|\s+(?=https:\/\/|\S+:\d+(?:[\s,]|$))/));
 }
 
 function keyPathOf(

@@ -148,6 +148,12 @@ describe('parseFlags()', () => {
     expect(parseFlags(given, booleans)).toEqual(flags);
   });
 
+  test('joins the repeated, space-separated and comma-separated values of a list', () => {
+    const given = ['--list', 'a,b', 'c', '--other', '1', '--list=d'];
+
+    expect(parseFlags(given, booleans, new Set(['--list']))).toEqual({ list: 'a,b,c,d', other: '1' });
+  });
+
   test.each([{ given: ['a'] }, { given: ['--accept-single-holder', 'x'] }, { given: ['--'] }])(
     'refuses $given',
     ({ given }) => {

@@ -27,7 +27,12 @@ export const verb = defineVerb({
         .filter(({ type }) => type === 'boolean')
         .flatMap(({ flags }) => flags),
     );
-    const { config, ...flags } = parseFlags(words, booleans);
+    const lists = new Set(
+      describeConfig()
+        .filter(({ type }) => type === 'list')
+        .flatMap(({ flags }) => flags),
+    );
+    const { config, ...flags } = parseFlags(words, booleans, lists);
     if (config !== undefined && typeof config !== 'string') throw usage('Cannot start: --config names one file');
     const loaded = orUsage(() =>
       loadConfig({ ...(config === undefined ? {} : { file: config }), flags, environment: context.environment }),
@@ -73,8 +78,12 @@ export async function serverVariables(): Promise<readonly string[]> {
 
 type Flags = Record<string, string | boolean | readonly string[]>;
 
-/** `--name value`, `--name=value`, `--boolean`; a repeated flag becomes a list. @throws usage */
-export function parseFlags(words: readonly string[], booleans: ReadonlySet<string>): Flags {
+/** `--name value`, `--name=value`, `--boolean`; a repeated flag becomes a list, and a list also takes spaces and commas. @throws usage */
+export function parseFlags(
+  words: readonly string[],
+  booleans: ReadonlySet<string>,
+  lists: ReadonlySet<string> = new Set(),
+): Flags {
   const flags: Flags = {};
   for (let index = 0; index < words.length; index += 1) {
     const word = words[index]!;
@@ -89,6 +98,13 @@ export function parseFlags(words: readonly string[], booleans: ReadonlySet<strin
     if (equals < 0 && hasNext) index += 1;
     const name = flag.slice(2);
     const before = Object.hasOwn(flags, name) ? flags[name] : undefined;
+    if (lists.has(flag) && typeof value === 'string') {
+      const items = [...(typeof before === 'string' ? [before] : []), value];
+      while (words[index + 1]?.startsWith('--') === false) items.push(words[++index]!);
+      // The configuration splits a list at its commas.
+      flags[name] = items.join(',');
+      continue;
+    }
     const isList = (typeof before === 'string' || Array.isArray(before)) && typeof value === 'string';
     flags[name] = isList ? [...(typeof before === 'string' ? [before] : (before as readonly string[])), value] : value;
   }

@@ -1,0 +1,104 @@
+/** Describes what can follow each command, in a form from which the completion scripts are generated. @module */
+import { verbs } from '@letterlock/protocol';
+import { Option } from 'commander';
+import { describeCommands, describeGlobalOptions } from '../build-program.ts';
+import { wordsAfter } from '../verb-table.ts';
+
+export interface Candidate {
+  readonly word: string;
+  readonly help: string;
+}
+
+/** The program itself, a group such as `secret`, or a command such as `secret read`. */
+export interface Place {
+  /** The words after `letterlock`, each with a space before it. */
+  readonly path: string;
+  /** Subcommands, or the fixed values of the first argument. */
+  readonly words: readonly Candidate[];
+  readonly options: readonly Candidate[];
+  /** The spellings of the options that take one value. */
+  readonly valued: readonly string[];
+  /** The spellings of the options that take all the words that follow. */
+  readonly variadic: readonly string[];
+}
+
+export interface Grammar {
+  /** The options that every command takes, with an empty path. */
+  readonly shared: Place;
+  readonly places: readonly Place[];
+  /** The fixed values of options, by path and option. The path of a global option is empty. */
+  readonly choices: readonly { readonly path: string; readonly option: string; readonly values: readonly string[] }[];
+}
+
+export const shellNames = ['bash', 'zsh', 'fish'] as const;
+
+const optionChoices: Readonly<Record<string, Readonly<Record<string, readonly string[]>>>> = {
+  '': { '-o': ['json', 'table'], '--output': ['json', 'table'] },
+  ' grant put': { '--verbs': verbs },
+  ' explain': { '--verb': verbs },
+  ' key generate': { '--kind': ['P-256', 'P-384', 'Ed25519', 'RSA'] },
+  ' quickstart': { '--mode': ['transient', 'durable'] },
+};
+
+const argumentChoices: Readonly<Record<string, readonly string[]>> = {
+  completion: shellNames,
+  'quorum peer-unseal': ['on', 'off'],
+  'kubernetes explain': ['pod'],
+};
+
+interface OptionDescription {
+  readonly flags: string;
+  readonly help: string;
+}
+
+/** Reads the grammar from the definitions of the commands. */
+export async function readGrammar(): Promise<Grammar> {
+  const own = new Map<string, readonly OptionDescription[]>(
+    (await describeCommands()).map(({ name, options }) => [name, options]),
+  );
+  own.set('server', await describeServerOptions());
+  const subcommandsOf = (group?: string): readonly Candidate[] =>
+    Array.from(wordsAfter(group), ([word, help]) => ({ word, help }));
+  const commands = [...new Set([...wordsAfter().keys(), ...own.keys()])].map((name) => {
+    const values = (argumentChoices[name] ?? []).map((word) => ({ word, help: '' }));
+    return createPlace(` ${name}`, [...subcommandsOf(name), ...values], own.get(name) ?? []);
+  });
+  const first = [...subcommandsOf(), { word: 'help', help: 'Show the help of a command' }];
+  return {
+    shared: createPlace('', [], [...describeGlobalOptions(), { flags: '-h, --help', help: 'show help' }]),
+    places: [createPlace('', first, [{ flags: '-V, --version', help: 'print the version' }]), ...commands],
+    choices: Object.entries(optionChoices).flatMap(([path, options]) =>
+      Object.entries(options).map(([option, values]) => ({ path, option, values })),
+    ),
+  };
+}
+
+/** `letterlock server` parses its own options, which come from the server's settings. */
+export async function describeServerOptions(): Promise<readonly OptionDescription[]> {
+  const { describeConfig } = await import('@letterlock/server/config');
+  const settings = describeConfig().flatMap(({ flags, type, description }) =>
+    flags.map((flag) => ({
+      flags: type === 'boolean' ? flag : `${flag} <value${type === 'list' ? '...' : ''}>`,
+      help: description.split(/\.(?: |$)/)[0]!,
+    })),
+  );
+  return [{ flags: '--config <file>', help: 'YAML file with the settings' }, ...settings];
+}
+
+function createPlace(path: string, words: readonly Candidate[], described: readonly OptionDescription[]): Place {
+  const options = described.map(({ flags, help }) => new Option(flags, help));
+  const spellingsOf = (isWanted: (option: Option) => boolean): readonly string[] =>
+    options.filter(isWanted).flatMap(({ short, long }) => [short, long].filter((word) => word !== undefined));
+  return {
+    path,
+    words,
+    options: options.map(({ long, description }) => ({ word: long!, help: description })),
+    valued: spellingsOf(({ required, variadic }) => required && !variadic),
+    variadic: spellingsOf(({ variadic }) => variadic),
+  };
+}
+
+/** Puts text in single quotes. The three shells differ on quotes and backslashes inside them, so those are replaced. */
+export function quote(text: string): string {
+  return `'${text.replaceAll("'", '’').replaceAll('\\', '')}'`;
+}
