@@ -126,8 +126,7 @@ export function explainHolders(
   const next = {
     holders_not_named: 'name them with --to, by their ids',
     once_needs_pod: 'stay until there is one, with --wait-for-pods',
-    holders_absent:
-      'start "letterlock keep", or have a reader run "letterlock secret read --binding", then write again',
+    holders_absent: `start "letterlock keep --binding ${namespace}/${binding}", or have a reader run "letterlock secret read NAME --binding ${namespace}/${binding}", then write again`,
     holders_not_listed: `${look}; then name those that are right with --to`,
   }[String(reason)];
   return next === undefined ? undefined : new CommandError('usage', message, next, error);

@@ -170,7 +170,7 @@ describe('letterlock open, whose content cannot be made safe', () => {
 
     expect({ status, stdout }).toEqual({ status: 2, stdout: '' });
     expect(stderr).toMatch(
-      /\/letterlock\/claims\S*: you may not write there; .*XDG_STATE_HOME, to a folder that you can write\n$/,
+      /\/letterlock\/claims: you may not write there; set HOME, .*XDG_STATE_HOME, to a folder that you can write\n$/,
     );
     expect(await people.stateOf(id)).toBe('STORED');
   });

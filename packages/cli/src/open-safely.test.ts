@@ -1,7 +1,7 @@
 import { afterEach, describe, expect, test } from '@jest/globals';
 import { copyFileSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { usePeople } from './testing/people.ts';
-import { finish, program, startProgram, words, type Ran } from './testing/run-cli.ts';
+import { finish, program, runCli, startProgram, words, type Ran } from './testing/run-cli.ts';
 
 const people = usePeople();
 
@@ -142,4 +142,14 @@ describe('letterlock open, once the content is there, is a success', () => {
     expect(again).toMatchObject({ status: 0, stderr: '' });
     expect(await people.stateOf(id)).toBe('OPENED');
   });
+});
+
+test("a line feed in a wrap's file name adds no row to the result of open", async () => {
+  const wrap = ['wrap', '--to', 'reader', '--path', 'team-a/db', '-q', '--name', 'a.txt\nfrom   ceo'];
+  const { stdout: id } = await runCli(wrap, { ...people.as('writer'), input: 'x' });
+
+  const { stdout } = await people.run('reader', `open ${id.trim()} --out got.txt`);
+
+  expect(stdout.match(/^from .*/gm)).toEqual([`from   writer (${people.service.people.writer.id})`]);
+  expect(stdout).toContain(String.raw`name   a.txt\x0afrom \x20\x20ceo`);
 });

@@ -13,3 +13,8 @@ export function shellWord(text: string): string {
   );
   return `$'${escaped}'`;
 }
+
+/** Quotes a path that is an argument of a command, which would take a leading dash for an option. */
+export function shellPath(path: string): string {
+  return shellWord(path.startsWith('-') ? `./${path}` : path);
+}

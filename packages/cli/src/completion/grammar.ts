@@ -3,6 +3,7 @@ import { verbs } from '@letterlock/protocol';
 import { Option } from 'commander';
 import { describeCommands, describeGlobalOptions } from '../build-program.ts';
 import { wordsAfter } from '../verb-table.ts';
+import { describeServerOptions } from '../verbs/server.ts';
 
 export interface Candidate {
   readonly word: string;
@@ -71,18 +72,6 @@ export async function readGrammar(): Promise<Grammar> {
       Object.entries(options).map(([option, values]) => ({ path, option, values })),
     ),
   };
-}
-
-/** `letterlock server` parses its own options, which come from the server's settings. */
-export async function describeServerOptions(): Promise<readonly OptionDescription[]> {
-  const { describeConfig } = await import('@letterlock/server/config');
-  const settings = describeConfig().flatMap(({ flags, type, description }) =>
-    flags.map((flag) => ({
-      flags: type === 'boolean' ? flag : `${flag} <value${type === 'list' ? '...' : ''}>`,
-      help: description.split(/\.(?: |$)/)[0]!,
-    })),
-  );
-  return [{ flags: '--config <file>', help: 'YAML file with the settings' }, ...settings];
 }
 
 function createPlace(path: string, words: readonly Candidate[], described: readonly OptionDescription[]): Place {

@@ -7,7 +7,7 @@ import { CommandError, usage } from '../exit-status.ts';
 import { isPipePath } from '../given.ts';
 import { readInputFile } from './read-file.ts';
 import { freeNameBeside, keepOldFiles, checkTarget, writeWholeFile } from './write-file.ts';
-import { shellWord } from '../shell-word.ts';
+import { shellPath, shellWord } from '../shell-word.ts';
 
 const limitBytes = 65_536;
 
@@ -31,7 +31,7 @@ export function permissionProblem(
   return new CommandError(
     'usage',
     `Cannot use ${what} ${path}: its mode is ${shown}, others can read it (key_permissions)`,
-    `chmod 600 ${shellWord(path)}`,
+    `chmod 600 ${shellPath(path)}`,
   );
 }
 

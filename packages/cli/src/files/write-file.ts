@@ -19,7 +19,7 @@ import {
 import { basename, dirname, join } from 'node:path';
 import { CommandError, usage } from '../exit-status.ts';
 import { isShownPath, shownPath } from '../given.ts';
-import { shellWord } from '../shell-word.ts';
+import { shellPath } from '../shell-word.ts';
 
 export interface WriteOptions {
   /** Whether an existing regular file is replaced. Default false. */
@@ -48,7 +48,7 @@ export function checkTarget(
   if (folderStats === undefined)
     throw usage(
       `Cannot write ${shownPath(path)}: its folder does not exist`,
-      isShownPath(path) ? `make it with: mkdir -p ${shellWord(folder)}` : 'name a file in a folder that exists',
+      isShownPath(path) ? `make it with: mkdir -p ${shellPath(folder)}` : 'name a file in a folder that exists',
     );
   try {
     // The slash asks for a folder, and the rights are those that a new name needs.
@@ -186,12 +186,18 @@ const reasons: Readonly<Record<string, string>> = {
   ENOTDIR: 'its folder is a file',
 };
 
+/** Says in words why the system refused a write, or returns undefined for an unexpected error. */
+export function describeWriteFailure(cause: unknown): string | undefined {
+  const code = codeOf(cause ?? {});
+  return Object.hasOwn(reasons, code) ? reasons[code] : undefined;
+}
+
 export function writeFailure(path: string, cause: unknown): unknown {
-  const code = codeOf(cause);
-  return Object.hasOwn(reasons, code)
+  const reason = describeWriteFailure(cause);
+  return reason !== undefined
     ? new CommandError(
         'usage',
-        `Cannot write ${shownPath(path)}: ${reasons[code]!}; nothing was left behind`,
+        `Cannot write ${shownPath(path)}: ${reason}; nothing was left behind`,
         'name another file',
         cause,
       )

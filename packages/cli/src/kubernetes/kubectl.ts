@@ -1,5 +1,5 @@
 /** Runs `kubectl` as a child process: the only way in which this program reaches a cluster, with the user's own rights. @module */
-import { execFile } from 'node:child_process';
+import { execFile, type ExecFileException } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { delimiter, join, resolve as resolvePath } from 'node:path';
 import { suggestKubectl } from '../advice.ts';
@@ -76,14 +76,22 @@ export function kubectlOf(options: ClusterChoice): Kubectl {
         { timeout: limitMilliseconds, maxBuffer: outputBytes },
         (error, stdout, stderr) => {
           if (error?.code === 'ENOENT') reject(usage('Cannot run kubectl: it is not installed', 'put it on PATH'));
+          else if (error?.code === 'EACCES')
+            reject(usage('Cannot run kubectl: it is not executable', 'check its mode'));
           // It repeats a context, a file or a name that it does not find.
-          else resolve({ isOk: error === null, stdout, stderr: withoutGiven(stderr, given) });
+          else resolve({ isOk: error === null, stdout, stderr: withoutGiven(stderr, given) || describeSilence(error) });
         },
       );
       child.stdin?.on('error', () => undefined);
       child.stdin?.end(input);
     });
   return Object.assign(run, { readForwarded: (document: PodDocument) => readForwarded(choice, document) });
+}
+
+/** Names the cause when kubectl fails without a message. It is empty for success and for a timeout. */
+function describeSilence(error: ExecFileException | null): string {
+  if (error?.code === 'ERR_CHILD_PROCESS_STDIO_MAXBUFFER') return `the response is larger than ${outputBytes} bytes`;
+  return error === null || error.killed === true ? '' : `kubectl exited with ${error.signal ?? `status ${error.code}`}`;
 }
 
 /** One object, or undefined where there is none of this name. @throws CommandError when the cluster does not answer or refuses */

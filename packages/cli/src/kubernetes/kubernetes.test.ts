@@ -66,6 +66,16 @@ describe('kubectl letterlock', () => {
     expect(stdout).toContain('1 of 1');
   });
 
+  test("explain keeps a cluster object's text from forging rows", async () => {
+    const events = [{ type: 'Warning', reason: 'Odd', message: 'x\ninjected  no\u001b[2J' }];
+    writeFakeKubectl(home.path('bin'), { ...cluster, objects: { ...cluster.objects, events } });
+
+    const { stdout } = await run('explain pod orders-1 -n shop');
+
+    expect(stdout.match(/^injected .*/gm)).toEqual(['injected  yes']);
+    expect(stdout).toContain(String.raw`Odd: x\x0ainjected \x20no\x1b[2J`);
+  });
+
   test('pods lists those with an agent, and how far it is', async () => {
     const { stdout } = await run('pods -o json');
     expect(JSON.parse(stdout)).toEqual({

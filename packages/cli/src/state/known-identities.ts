@@ -53,6 +53,11 @@ export class KnownIdentitiesFile {
     return Object.hasOwn(keysets, id) ? keysets[id] : undefined;
   }
 
+  /** Returns the newest keyset seen of each id. It reads the file once, however many ids the caller needs. */
+  keysets(): Content['keysets'] {
+    return this.#file.read().keysets;
+  }
+
   /** The id that a text means: an id itself, or a pinned name. @throws usage */
   resolve(text: string): string {
     if (isIdentityId(text)) return text;

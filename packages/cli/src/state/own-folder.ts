@@ -2,7 +2,7 @@
 import { accessSync, constants } from 'node:fs';
 import { dirname } from 'node:path';
 import { CommandError } from '../exit-status.ts';
-import { makePrivateFolder } from '../files/write-file.ts';
+import { describeWriteFailure, makePrivateFolder } from '../files/write-file.ts';
 
 /** Reports a problem that does not stop the command. */
 export type Warn = (text: string) => void;
@@ -21,7 +21,9 @@ export function writeInOwnFolder(folder: string, write: () => void): void {
   } catch (error) {
     if (!(error instanceof CommandError) || error.exit !== 'usage') throw error;
     // The user did not choose this file, so the usual advice to name another one would not help.
-    throw new CommandError('usage', error.message, advice, error.cause);
+    const reason = describeWriteFailure(error.cause);
+    const message = reason === undefined ? error.message : `Cannot write ${folder}: ${reason}`;
+    throw new CommandError('usage', message, advice, error.cause);
   }
 }
 
@@ -37,7 +39,7 @@ export function storeOrWarn(warn: Warn, consequence: string, store: () => void):
     return true;
   } catch (error) {
     if (!(error instanceof CommandError) || !unwritableCodes.has(codeOf(error.cause))) throw error;
-    warn(`${consequence}. ${error.message.replace(/; nothing was left behind$/, '')}; ${advice}.`);
+    warn(`${consequence}. ${error.message}; ${advice}.`);
     return false;
   }
 }

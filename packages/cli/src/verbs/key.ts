@@ -138,6 +138,8 @@ export const showKey = defineVerb({
 });
 
 const defaultLife = '365d';
+/** X.509 cannot express a date after the year 9999, and some tools fail much earlier. */
+const longestLifeSeconds = 100 * 365 * 86_400;
 
 export const certifyKey = defineVerb({
   description: 'The service looks at the key alone; name and dates are for the tools in between.',
@@ -152,7 +154,7 @@ export const certifyKey = defineVerb({
     const identity = await readIdentity(context);
     const name = options.name ?? identity.id.slice(0, 16);
     if (name.length < 1 || name.length > 64) throw usage('Cannot make a certificate: --name has 1 to 64 characters');
-    const validSeconds = parseDuration(options.for ?? defaultLife, '--for');
+    const validSeconds = parseDuration(options.for ?? defaultLife, '--for', { most: longestLifeSeconds });
     const pem = selfSignedPem(identity.signingKey, name, context.now(), validSeconds);
     if (options.out === undefined) {
       context.output.text(pem);

@@ -76,6 +76,18 @@ export async function serverVariables(): Promise<readonly string[]> {
   return describeConfig().map(({ environment }) => environment);
 }
 
+/** Lists the options of `letterlock server`, which come from the server's settings and not from commander. */
+export async function describeServerOptions(): Promise<readonly { readonly flags: string; readonly help: string }[]> {
+  const { describeConfig } = await import('@letterlock/server/config');
+  const settings = describeConfig().flatMap(({ flags, type, description }) =>
+    flags.map((flag) => ({
+      flags: type === 'boolean' ? flag : `${flag} <value${type === 'list' ? '...' : ''}>`,
+      help: description.split(/\.(?: |$)/)[0]!,
+    })),
+  );
+  return [{ flags: '--config <file>', help: 'YAML file with the settings' }, ...settings];
+}
+
 type Flags = Record<string, string | boolean | readonly string[]>;
 
 /** `--name value`, `--name=value`, `--boolean`; a repeated flag becomes a list, and a list also takes spaces and commas. @throws usage */

@@ -221,7 +221,7 @@ describe('decideBinding()', () => {
     expect(conditionOf({ ...change, secrets }, 'Delivered', heldBy('Reader'))).toMatchObject({
       status: 'True',
       reason: 'ForReaders',
-      message: 'Nobody waits: readers fetch it with letterlock secret read --binding shop/orders-db',
+      message: 'Nobody waits: readers fetch it with letterlock secret read NAME --binding shop/orders-db',
     });
     const unwritten = { ...change, secrets: [{ name: 'db' }] };
     expect(conditionOf(unwritten, 'Delivered', heldBy('Reader'))).toMatchObject({

@@ -175,7 +175,7 @@ function deliveredOf(
   rows: readonly CountedSecret[],
 ): Verdict {
   if (keyHeldBy === 'Reader') {
-    const message = `Nobody waits: readers fetch it with letterlock secret read --binding ${namespace}/${name}`;
+    const message = `Nobody waits: readers fetch it with letterlock secret read NAME --binding ${namespace}/${name}`;
     return { status: 'True', reason: 'ForReaders', message };
   }
   const count = recipients.length;

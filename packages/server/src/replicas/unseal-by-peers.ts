@@ -22,7 +22,8 @@ const againMilliseconds = 2000;
 /** Each question that is refused is in the audit trail, and people are slower than two seconds. */
 const unlistedMilliseconds = 10_000;
 const unlisted = 'image_not_listed';
-const fix = 'k admins sign "letterlock quorum images" with its digest, or unseal it by hand';
+const fix =
+  'k admins sign "letterlock quorum images DIGEST --file images.signed" with its digest, or unseal it by hand';
 
 /** Starts asking those of the configuration. @returns undefined where there are none */
 export function unsealByPeers({

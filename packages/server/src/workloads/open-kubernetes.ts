@@ -112,7 +112,7 @@ export function openKubernetes(parts: ServerParts, api: ApiClient | undefined): 
         { namespace, name, uid },
         {
           reason: unlistedImageReason,
-          message: `It stays sealed: its image ${image} is not listed. As many admins as unseal run "letterlock quorum images" with the digests of all server images, or unseal it by hand: "letterlock unseal"`,
+          message: `It stays sealed: its image ${image} is not listed. As many admins as unseal run "letterlock quorum images DIGEST --file images.signed" with the digests of all server images, or unseal it by hand: "letterlock unseal"`,
         },
       );
     },
