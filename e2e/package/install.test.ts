@@ -2,16 +2,19 @@ import { copyFileSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'no
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { secret, startMainJob } from './main-job.ts';
-import { buildFromCleanClone, cloneOf, emptyPlace, newParent, nodeOf, stopAll, type Place } from './packages.ts';
+import { cloneOf, emptyPlace, newParent, nodeOf, stopAll, type Place } from './packages.ts';
+import { bundledProgram, busyProgram } from './sdk-programs.ts';
+import { getBuiltPackages } from './shared-build.ts';
 
 const majors = [20, 22, 24, 26];
 const { version } = JSON.parse(readFileSync('package.json', 'utf8')) as { readonly version: string };
 const own = `letterlock-${process.platform}-${process.arch}`;
+const esbuild = join(import.meta.dirname, '../../node_modules/.bin/esbuild');
 const parent = newParent();
 let built: string;
 
 beforeAll(() => {
-  built = buildFromCleanClone(parent);
+  built = getBuiltPackages();
 });
 afterAll(async () => {
   await stopAll();
@@ -111,6 +114,9 @@ describe('a git URL', () => {
     place.run('npm', ...words);
     const script = "import('letterlock').then(({ LetterlockClient }) => console.log(typeof LetterlockClient))";
     expect(place.run('node', '--eval', script)).toBe('function\n');
+    writeFileSync(join(place.folder, 'main.mjs'), script);
+    place.run(esbuild, 'main.mjs', '--bundle', '--platform=node', '--format=esm', '--outfile=bundle.mjs');
+    expect(place.run('node', 'bundle.mjs')).toBe('function\n');
   });
 });
 
@@ -120,6 +126,11 @@ describe('the package of the SDK', () => {
   beforeAll(async () => {
     service = emptyPlace(parent);
     wrap = await startMainJob(service, join(built, own));
+    const letterlock = (line: string): string => service.run(join(built, own), ...line.split(' ')).trim();
+    const bob = letterlock('key show --key bob.key --quiet');
+    letterlock(`grant put --who ${bob} --verbs write,read --path team-a --key anna.key`);
+    letterlock('secret write team-a/db/password --file password.txt --key bob.key');
+    service.variables['LETTERLOCK_KEY'] = 'bob.key';
   });
 
   function application(first: readonly string[]): Place {
@@ -131,21 +142,64 @@ describe('the package of the SDK', () => {
     return place;
   }
 
-  test.each(majors)('runs the example of its README on Node %i, by import and by require', (major) => {
+  test.each(majors)('runs the examples of its README on Node %i, by import and by require', (major) => {
     const place = application([nodeOf(major)]);
     const readme = readFileSync(join(place.folder, 'node_modules/@letterlock/client', 'README.md'), 'utf8');
-    const [, example = ''] = /```js\n([^]*?)```/.exec(readme) ?? [];
-    writeFileSync(join(place.folder, 'example.mjs'), example);
-    expect(place.run('node', 'example.mjs', wrap())).toBe(`${secret.length} characters\n`);
-    const [imports = ''] = /^import \{.*'@letterlock\/client';$/m.exec(example) ?? [];
-    const required = example
-      .replace(/^import .*fs.*$/m, "const { readFile } = require('node:fs/promises');")
-      .replace(imports, imports.replace('import', 'const').replace(/from (.*);/, '= require($1);'));
-    writeFileSync(join(place.folder, 'example.cjs'), `(async () => {\n${required}\n})();`);
-    expect(place.run('node', 'example.cjs', wrap())).toBe(`${secret.length} characters\n`);
+    const [read = '', open = ''] = Array.from(readme.matchAll(/```js\n([^]*?)```/g), ([, code]) => code);
+    for (const example of [`${read}console.log(password.length, 'characters');`, open]) {
+      const required = example.replaceAll(/^import (.*) from (.*);$/gm, 'const $1 = require($2);');
+      writeFileSync(join(place.folder, 'example.mjs'), example);
+      writeFileSync(join(place.folder, 'example.cjs'), `(async () => {\n${required}\n})();`);
+      for (const file of ['example.mjs', 'example.cjs']) {
+        const words = example === open ? [wrap()] : [];
+        expect(place.run('node', file, ...words)).toBe(`${secret.length} characters\n`);
+      }
+    }
     const sealed = `const { encodeBindingSecret } = require('@letterlock/client');
       console.log(encodeBindingSecret({ secrets: [] }, 'db', new Map([['user', 'shop']])).lengthBytes > 0);`;
     expect(place.run('node', '--eval', sealed)).toBe('true\n');
+  });
+
+  test.each(majors)('times out and fails over on Node %i while garbage is collected', (major) => {
+    const place = application([nodeOf(major)]);
+    writeFileSync(join(place.folder, 'busy.mjs'), busyProgram);
+    expect(JSON.parse(place.run('node', '--expose-gc', 'busy.mjs'))).toEqual({
+      failover: 'succeeded',
+      inspection: 'succeeded',
+      callTimeout: 'timeout',
+      attemptTimeout: 'connect_failed',
+      callerTimeout: 'TimeoutError',
+    });
+  });
+
+  test('works in CommonJS and ES module bundles, also minified, on the oldest and the newest Node', () => {
+    const place = application([nodeOf(26)]);
+    writeFileSync(join(place.folder, 'handler.mjs'), bundledProgram);
+    writeFileSync(join(place.folder, 'library.cjs'), "module.exports = require('@letterlock/client');");
+    const bundles = Object.entries({
+      'plain.cjs': ['--format=cjs'],
+      'plain.mjs': ['--format=esm'],
+      'minified.cjs': ['--format=cjs', '--minify'],
+      'minified.mjs': ['--format=esm', '--minify'],
+    });
+    for (const [file, options] of bundles) {
+      const words = ['handler.mjs', '--bundle', '--platform=node', '--log-level=warning', `--outfile=${file}`];
+      expect(place.try(esbuild, ...words, ...options)).toEqual({ status: 0, output: '' });
+    }
+    rmSync(join(place.folder, 'node_modules'), { recursive: true });
+    for (const [file] of bundles) {
+      for (const major of [20, 26]) {
+        expect([file, ...place.run(join(nodeOf(major), 'node'), file).split('\n')]).toEqual([
+          file,
+          secret,
+          'LetterlockError ProblemError not_found',
+          'TrustError TrustError fingerprint_mismatch',
+          'ConnectionError ConnectionError connect_failed',
+          'KeyFileError KeyFileError key_not_pem',
+          '',
+        ]);
+      }
+    }
   });
 
   test.each([

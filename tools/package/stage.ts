@@ -28,24 +28,32 @@ function stageClient(root: string, folder: string): void {
   for (const name of readdirSync(types, { recursive: true, encoding: 'utf8' })) {
     if (name.endsWith('.d.ts')) resolveImports(types, join(types, name));
   }
-  run(root, 'esbuild', [
-    'packages/client/src/index.ts',
-    `--outfile=${join(folder, 'index.js')}`,
-    '--bundle',
-    '--platform=node',
-    // One file for import and require: with one for each, an error of the one is no instance of the other's class.
-    '--format=cjs',
-    `--target=node${oldestNode}`,
-    '--conditions=@letterlock/source',
-    '--legal-comments=none',
-    '--log-level=warning',
-  ]);
+  // Node loads this file for both import and require. With a file for each, an error thrown by one copy would not be
+  // an instance of the other copy's class.
+  bundleClient(root, join(folder, 'index.js'), 'cjs');
+  // Bundlers load this one for both, by the condition "module". They cannot turn a require() of Node's own modules into
+  // an import, so the CommonJS file would fail inside an ES module bundle.
+  bundleClient(root, join(folder, 'index.mjs'), 'esm');
   const first = '/// <reference types="node" />\n/// <reference lib="esnext.disposable" />\n';
   writeFileSync(join(folder, 'index.d.ts'), `${first}export * from './types/client/src/index.js';\n`);
   writeFileSync(join(folder, 'package.json'), `${JSON.stringify(manifestOf(root), undefined, 2)}\n`);
   copyFileSync(join(root, 'packages/client/README.md'), join(folder, 'README.md'));
   copyFileSync(join(root, 'LICENSE'), join(folder, 'LICENSE'));
   writeFileSync(join(folder, 'THIRD-PARTY-LICENCES.txt'), licencesOf(root, folder));
+}
+
+function bundleClient(root: string, file: string, format: 'cjs' | 'esm'): void {
+  run(root, 'esbuild', [
+    'packages/client/src/index.ts',
+    `--outfile=${file}`,
+    '--bundle',
+    '--platform=node',
+    `--format=${format}`,
+    `--target=node${oldestNode}`,
+    '--conditions=@letterlock/source',
+    '--legal-comments=none',
+    '--log-level=warning',
+  ]);
 }
 
 function manifestOf(root: string): object {
@@ -60,7 +68,10 @@ function manifestOf(root: string): object {
     type: 'commonjs',
     main: './index.js',
     types: './index.d.ts',
-    exports: { '.': { types: './index.d.ts', default: './index.js' }, './package.json': './package.json' },
+    exports: {
+      '.': { types: './index.d.ts', module: './index.mjs', default: './index.js' },
+      './package.json': './package.json',
+    },
     engines: { node: `>=${oldestNode}` },
     // Any: the application's own counts, and two would contradict each other.
     dependencies: { '@types/node': '*' },
