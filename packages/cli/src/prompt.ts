@@ -24,6 +24,13 @@ export async function confirm(terminal: Terminal, question: Lines, instead: stri
   return new TextDecoder().decode(answer).trim() === 'yes';
 }
 
+/** Asks for one line of text that is not secret. @throws usage without a terminal */
+export async function ask(terminal: Terminal, question: string, instead: string): Promise<string> {
+  requireTerminal(terminal, 'Cannot ask', instead);
+  const answer = await readLine(terminal, `${escapeLines(question)}: `, { isShown: true, instead });
+  return new TextDecoder().decode(answer).trim();
+}
+
 /** Asks until the answer is one of the choices. @throws usage without a terminal */
 export async function choose<const T extends string>(
   terminal: Terminal,

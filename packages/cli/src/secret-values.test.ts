@@ -1,6 +1,7 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { PassThrough } from 'node:stream';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import type { Context } from './context.ts';
 import { readSecretValues } from './secret-values.ts';
@@ -50,6 +51,25 @@ describe('readSecretValues() with --generate', () => {
       expect(Math.abs(share - 0.1716)).toBeLessThan(0.019);
     }
   });
+});
+
+test('readSecretValues() asks at a terminal when no value is given, and does not show the values', async () => {
+  const answers = ['username', 'orders', 'password', 'hunter2', ''];
+  const input = Object.assign(new PassThrough(), { setRawMode: () => undefined });
+  let shown = '';
+  const write = (text: string): void => {
+    shown += text;
+    if (text.endsWith(': ')) input.write(`${answers.shift()!}\r`);
+  };
+  const context = { terminal: { input, isInteractive: true, write } } as unknown as Context;
+
+  const values = await readSecretValues(context, { generate: undefined, fromFile: undefined, fromEnvFile: undefined });
+
+  expect(Array.from(values, ([key, value]) => `${key}=${Buffer.from(value).toString()}`)).toEqual([
+    'username=orders',
+    'password=hunter2',
+  ]);
+  expect(shown).not.toContain('hunter2');
 });
 
 describe('readSecretValues() from an env file', () => {

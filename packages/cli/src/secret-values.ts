@@ -1,10 +1,11 @@
-/** The values of a binding's secret, key by key: made here, or read from files. @module */
+/** The values of a binding's secret, key by key: generated, read from files, or typed at a terminal. @module */
 import { randomInt } from 'node:crypto';
 import { isSecretMapKey } from '@letterlock/crypto';
 import { encodeUtf8, limits, toUtf8 } from '@letterlock/protocol';
 import type { Context } from './context.ts';
 import { usage } from './exit-status.ts';
 import { readInputFile, readStream } from './files/read-file.ts';
+import { ask } from './prompt.ts';
 import { readSecret } from './secret-options.ts';
 
 export interface ValueSources {
@@ -16,6 +17,7 @@ export interface ValueSources {
   readonly fromEnvFile: string | undefined;
 }
 
+const sourcesAdvice = 'give --generate, --from-file or --from-env-file';
 const characterClasses = ['ABCDEFGHIJKLMNOPQRSTUVWXYZ', 'abcdefghijklmnopqrstuvwxyz', '0123456789'].map((text) =>
   encodeUtf8(text),
 );
@@ -66,12 +68,20 @@ export async function readSecretValues(context: Context, from: ValueSources): Pr
         bytes.fill(0);
       }
     }
+    // The status of a binding suggests this command without any values, so it must work as it is typed.
+    if (values.size === 0 && from.fromEnvFile === undefined && context.terminal.isInteractive) {
+      for (;;) {
+        const key = await ask(context.terminal, 'Name of a value, such as password (empty to finish)', sourcesAdvice);
+        if (key === '') break;
+        add(key, (await readSecret(context, undefined, 'Value')).expose());
+      }
+    }
   } catch (error) {
     eraseValues(values);
     throw error;
   }
   if (values.size > 0) return values;
-  throw usage('Cannot write: no value is given', 'give --generate, --from-file or --from-env-file');
+  throw usage('Cannot write: no value is given', sourcesAdvice);
 }
 
 export function eraseValues(values: ReadonlyMap<string, Uint8Array>): void {
