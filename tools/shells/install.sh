@@ -11,7 +11,7 @@ if [ ! -x "$target/$shell" ]; then
   folder=$(mktemp -d "$target.XXXXXX")
   trap 'rm -rf "$folder"' EXIT
   "$(dirname "$0")/../debian/unpack.sh" "$folder" "$shell" || { echo "Install $shell" >&2; exit 1; }
-  # Fish finds its files relative to its executable. Zsh needs to be told where its modules and functions are.
+  # Both shells look for their modules and functions in /usr unless they are told otherwise.
   cat >"$folder/.zshenv" <<'END'
 module_path=($ZDOTDIR/root/usr/lib/*/zsh/*(/))
 fpath=($ZDOTDIR/root/usr/share/zsh/functions/**/*(/))
@@ -20,6 +20,7 @@ END
 #!/bin/sh
 here=$(dirname "$0")
 libraries=$here/root/usr/lib/$(uname -m)-linux-gnu:$here/root/lib/$(uname -m)-linux-gnu
+[ "${0##*/}" != fish ] || set -- --init-command "set -p fish_function_path '$here/root/usr/share/fish/functions'" "$@"
 for program in "$here/root/usr/bin/${0##*/}" "$here/root/bin/${0##*/}"; do
   [ -x "$program" ] && LD_LIBRARY_PATH=$libraries ZDOTDIR=$here exec "$program" "$@"
 done
