@@ -1,6 +1,6 @@
 import { beforeEach, describe, expect, test } from '@jest/globals';
 import { hash43 } from '@letterlock/crypto';
-import type { Grant, ListGrantsRequest } from '@letterlock/protocol';
+import { limits, type Grant, type ListGrantsRequest } from '@letterlock/protocol';
 import { GrantRegistry } from './grant-registry.ts';
 import { RegistryFixture } from './testing/registry-fixture.ts';
 
@@ -57,6 +57,15 @@ describe('GrantRegistry', () => {
 
     expect(listed).toHaveLength(all.length);
     expect(listed).toEqual(expect.arrayContaining(all));
+  });
+
+  test('still lists all grants at once, for clients that do not page, when they fill more than a page', async () => {
+    const count = limits.itemsPerPage + 1;
+    for (let index = 0; index < count; index += 1) {
+      await fixture.grants.applyConfigured({ ...grant, who: hash43(String(index)) });
+    }
+
+    expect(await list()).toHaveLength(count);
   });
 
   test('replaces the grant of the same grantee and path', async () => {
