@@ -6,6 +6,7 @@
 import { spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { addEntryCode } from './entry-code.ts';
 
 export const platforms = ['linux-x64', 'linux-arm64'] as const;
 export type Platform = (typeof platforms)[number];
@@ -36,6 +37,7 @@ export function makeExecutable(root: string, program: string, platform: Platform
   );
   const { status, stderr } = spawnSync(process.execPath, ['--build-sea', configuration], { encoding: 'utf8' });
   if (status !== 0) throw new Error(`Cannot make ${file}: ${stderr}`);
+  addEntryCode(file);
 }
 
 /** The options that the command of a checkout gives to Node. */

@@ -62,6 +62,6 @@ describe('the command of an installed package', () => {
     const checkout = readFileSync('packages/cli/bin/letterlock', 'utf8');
     const [, options] = /^options="(.+)"$/m.exec(checkout) ?? [];
     writeNode('own/node', 'v26.1.0');
-    expect(start().stdout).toContain(` none ${options} `);
+    expect(start().stdout).toContain(` none ${options} -- `);
   });
 });

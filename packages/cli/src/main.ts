@@ -2,13 +2,41 @@
 import { enableCompileCache } from 'node:module';
 import { homedir } from 'node:os';
 import { isAbsolute, join } from 'node:path';
+import { isSea } from 'node:sea';
 
-// Halves the start. The folder is the user's own: code from a shared one would run with the user's keys.
-const { XDG_CACHE_HOME: named = '' } = process.env;
-try {
-  enableCompileCache(join(isAbsolute(named) ? named : join(homedir(), '.cache'), 'letterlock', 'code'));
-} catch {
-  // A uid that a cluster has chosen may have no home.
+/** The launchers unset these variables, because they would expose secrets. The single executable has no launcher. */
+const nodeVariables = ['NODE_DEBUG', 'NODE_DEBUG_NATIVE', 'NODE_V8_COVERAGE', 'NODE_COMPILE_CACHE'];
+
+async function main(): Promise<number> {
+  if (isSea() && nodeVariables.some((name) => name in process.env)) {
+    const { restartWithout } = await import('./run/caller.ts');
+    restartWithout(nodeVariables);
+  }
+  let words = process.argv.slice(2);
+  if (words[0] === 'watch-run-folder') {
+    const { runFolderWatcher } = await import('./run/folder-watcher.ts');
+    await runFolderWatcher(words.slice(1));
+    return 0;
+  }
+  let ignoredSignals: ReadonlySet<number> | undefined;
+  // The launcher or the executable's entry code may have hidden arguments from Node. The caller's state has them all.
+  if (words.includes('run') || 'LETTERLOCK_CALLER' in process.env || (isSea() && words.at(-1) === '--')) {
+    const { getCaller } = await import('./run/caller.ts');
+    const caller = getCaller();
+    words = caller.state.words.map(String);
+    ({ ignoredSignals } = caller);
+  }
+  // Halves the start. The folder is the user's own: code from a shared one would run with the user's keys.
+  const { XDG_CACHE_HOME: named = '' } = process.env;
+  try {
+    const cache = isAbsolute(named) ? named : join(homedir(), '.cache');
+    // With an empty HOME the path is relative, and code would be loaded from the working folder.
+    if (isAbsolute(cache)) enableCompileCache(join(cache, 'letterlock', 'code'));
+  } catch {
+    // A uid that a cluster has chosen may have no home.
+  }
+  const { runProgram } = await import('./program.ts');
+  return runProgram(words, ignoredSignals);
 }
-const { runProgram } = await import('./program.ts');
-process.exitCode = await runProgram(process.argv.slice(2));
+
+process.exitCode = await main();

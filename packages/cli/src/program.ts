@@ -15,9 +15,15 @@ import { Signals } from './signals.ts';
 import { verbGroups } from './verb-table.ts';
 import { adviceFor } from './verb-words.ts';
 
-/** Runs one command line. @returns the exit status */
-export async function runProgram(argv: readonly string[]): Promise<number> {
-  const signals = new Signals();
+/**
+ * Runs one command line.
+ * @param ignoredSignals - The signals that the caller ignores, if they are known.
+ * @returns The exit status.
+ */
+export async function runProgram(argv: readonly string[], ignoredSignals?: ReadonlySet<number>): Promise<number> {
+  const signals = new Signals({ ignored: ignoredSignals });
+  // Words after `--` are data or another program's arguments, so they must not select a command.
+  const own = argv.includes('--') ? argv.slice(0, argv.indexOf('--')) : argv;
   let outputFailure: unknown;
   let output: Output | undefined;
   process.stdout.on('error', (error: { readonly code?: string }) => {
@@ -27,7 +33,7 @@ export async function runProgram(argv: readonly string[]): Promise<number> {
   // A terminal that closes takes it away. There is no other place to tell of it, and what is under way goes on.
   process.stderr.on('error', () => undefined);
   try {
-    const program = await buildProgram(new Set(argv), async (verb, command) => {
+    const program = await buildProgram(new Set(own.includes('run') ? own : argv), async (verb, command) => {
       if (verb.isPassThrough !== true) refuseBlanks(command, verb.hasForeignArguments === true ? [] : command.args);
       const context = processContext(showDashedIds(command.optsWithGlobals<GlobalOptions>()), signals);
       ({ output } = context);
@@ -36,8 +42,7 @@ export async function runProgram(argv: readonly string[]): Promise<number> {
       await verb.run(context, { arguments: showDashedIds(command.args), options: showDashedIds(command.opts()) });
     });
     silence(program);
-    const own = argv.includes('--') ? argv.slice(0, argv.indexOf('--')) : argv;
-    if (own.some((word) => ['-V', '--version'].includes(word)) && isVerbNamed(program, argv)) {
+    if (own.some((word) => ['-V', '--version'].includes(word)) && isVerbNamed(program, own)) {
       // A script that asks for a version of a secret would take that of the program for the secret.
       throw usage('Cannot run: --version is that of the program, and stands alone', 'the version of a secret is --ver');
     }
@@ -124,7 +129,7 @@ const secretHint = 'give secrets by --file or standard input: other users can se
 function usageOf({ code, message }: CommanderError, argv: readonly string[]): CommandError {
   if (code === 'commander.excessArguments') return usage('Cannot run: more arguments than this verb takes', secretHint);
   if (code === 'commander.unknownCommand') return unknownVerb(message, argv);
-  if (code === 'commander.unknownOption') return unknownOption(message);
+  if (code === 'commander.unknownOption') return unknownOption(message, argv);
   const [problem = ''] = message
     .replace(/^error: /, '')
     // The values of choices are somebody's text.
@@ -150,9 +155,16 @@ function unknownVerb(message: string, argv: readonly string[]): CommandError {
 }
 
 /** Options that overwrite or give up a protection are never guessed. */
-const unguessedOptions: ReadonlySet<string> = new Set(['--force', '--replace', '--no-ack', '--raw']);
+const unguessedOptions: ReadonlySet<string> = new Set([
+  '--force',
+  '--replace',
+  '--no-ack',
+  '--raw',
+  '--yes',
+  '--recursive',
+]);
 
-function unknownOption(message: string): CommandError {
+function unknownOption(message: string, argv: readonly string[]): CommandError {
   // `--password=…`, and what begins with a hyphen by chance, as a PEM block does.
   const given = /unknown option '([^]*)'/.exec(message)?.[1] ?? '';
   const [option = ''] = given.split('=');
@@ -161,12 +173,13 @@ function unknownOption(message: string): CommandError {
     .split(', ')
     .filter((guess) => guess !== '' && !unguessedOptions.has(guess));
   const isSecretLike = named === '' || /secret|pass|token|value|data/i.test(option);
-  const advice = guesses.length === 0 ? 'see --help' : `did you mean ${guesses.join(', ')}?`;
+  const fallback = argv[0] === 'run' ? 'put -- before the program and its options, or see --help' : 'see --help';
+  const advice = guesses.length === 0 ? fallback : `did you mean ${guesses.join(', ')}?`;
   return usage(`Cannot run: unknown option${named}`, isSecretLike ? secretHint : advice);
 }
 
 /** A wrap's id (22 characters) or an identity's (43). */
-const dashedId = /^-[A-Za-z0-9_-]{21}(?:[A-Za-z0-9_-]{21})?$/;
+const dashedId = /^-[A-Za-z0-9_-]{21}(?:[A-Za-z0-9_-]{21})?(?:$|[,\s])/;
 const optionForm = /^--[a-z][a-z-]*$/;
 /** No word of a command line contains it: arguments end at it. */
 const mark = '\0';

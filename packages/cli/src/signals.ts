@@ -1,4 +1,5 @@
 /** What the signals of people, terminals, supervisors and containers do to a run. @module */
+import { constants } from 'node:os';
 import { isatty } from 'node:tty';
 import { exitStatus } from './exit-status.ts';
 
@@ -20,18 +21,27 @@ export class Signals {
   readonly #now: () => number;
   /** Asked at the start: of a terminal that has closed nobody can tell that it was one. */
   readonly #isAtTerminal: boolean;
+  readonly #isNohupKnown: boolean;
   readonly #interruption = new AbortController();
   #interruptedAt = 0;
   #reopen: (() => void) | undefined;
 
   constructor(
-    o: { readonly source?: SignalSource; readonly now?: () => number; readonly isAtTerminal?: boolean } = {},
+    o: {
+      readonly source?: SignalSource;
+      readonly now?: () => number;
+      readonly isAtTerminal?: boolean;
+      /** The numbers of the signals that the caller ignores. By default they are unknown, because Node resets them. */
+      readonly ignored?: ReadonlySet<number> | undefined;
+    } = {},
   ) {
     this.#source = o.source ?? process;
     this.#now = o.now ?? (() => performance.now());
     this.#isAtTerminal = o.isAtTerminal ?? [0, 1, 2].some((descriptor) => isatty(descriptor));
-    for (const name of endings) this.#source.on(name, this.#end);
-    this.#source.on('SIGHUP', this.#hangUp);
+    this.#isNohupKnown = o.ignored !== undefined;
+    const isIgnored = (name: NodeJS.Signals): boolean => o.ignored?.has(constants.signals[name]) === true;
+    for (const name of endings) if (!isIgnored(name)) this.#source.on(name, this.#end);
+    if (!isIgnored('SIGHUP')) this.#source.on('SIGHUP', this.#hangUp);
     this.#source.on(foreign, passOver);
   }
 
@@ -66,7 +76,7 @@ export class Signals {
   /** A run without a terminal has lost none: it was started by `nohup`, or by a supervisor. Node forgets that `nohup` had it ignored. */
   readonly #hangUp = (): void => {
     if (this.#reopen !== undefined) this.#reopen();
-    else if (this.#isAtTerminal && !this.interrupted.aborted) this.#end();
+    else if ((this.#isAtTerminal || this.#isNohupKnown) && !this.interrupted.aborted) this.#end();
   };
 }
 

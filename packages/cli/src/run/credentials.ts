@@ -1,0 +1,36 @@
+/**
+ * Finds Letterlock's own credentials among the variables and descriptors of the caller, so that the program does not
+ * inherit them.
+ * @module
+ */
+import { join } from 'node:path';
+import { unescape } from 'node:querystring';
+import { readConfigFile } from '../config-file.ts';
+import type { Context } from '../context.ts';
+import { isCardUri } from '../pkcs11/pkcs11-uri.ts';
+import { getEntryName, type CallerState } from './caller-state.ts';
+import type { Caller } from './caller.ts';
+
+type Inheritance = Pick<CallerState, 'environment' | 'descriptors'>;
+
+/** Returns what the program may inherit. Keys that this run does not use count too, such as those of other profiles. */
+export async function withholdCredentials(context: Context, caller: Caller): Promise<Inheritance> {
+  const { keyPath } = await context.settings();
+  const { profiles } = await readConfigFile(join(context.folders.config, 'config.yaml'));
+  const { LETTERLOCK_KEY: ofEnvironment = '' } = context.environment;
+  const keys = [keyPath ?? '', ofEnvironment, ...Object.values(profiles).map(({ key = '' }) => key)];
+  // The URIs are not parsed strictly, because one that Letterlock would refuse can still name a PIN.
+  const pinSources = keys.filter(isCardUri).flatMap((uri) => uri.match(/(?<=[?&;:]pin-source=)[^&;]*/g) ?? []);
+  const sources = [...keys, ...pinSources.map((source) => unescape(source))];
+  const names = sources.flatMap((source) => /(?<=^env:).+/.exec(source) ?? []);
+  if (ofEnvironment.includes('pin-value=')) names.push('LETTERLOCK_KEY');
+  const descriptors = sources.flatMap((source) => /(?<=\/(?:dev|proc\/self)\/fd\/)\d+$/.exec(source) ?? []).map(Number);
+  // A program could read a redirected key file again. Only the key in use counts, because the input may be the program's.
+  if (/^(?:-|\/dev\/stdin|\/dev\/fd\/0)$|pin-source=[^&]*\/dev\/(?:stdin|fd\/0)(?:&|$)/.test(keyPath ?? ''))
+    caller.discardInput();
+  const isCredential = (name: string): boolean => names.includes(name) || /^LETTERLOCK_(?:.*_)?PIN$/.test(name);
+  return {
+    environment: caller.state.environment.filter((entry) => !isCredential(getEntryName(entry))),
+    descriptors: caller.state.descriptors.filter((each) => each <= 2 || !descriptors.includes(each)),
+  };
+}

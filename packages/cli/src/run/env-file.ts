@@ -1,0 +1,144 @@
+/**
+ * Reads env files as people write them for dotenv and Docker Compose. It never expands a variable or runs a command.
+ * Errors name the line and the cause, and never a value.
+ * @module
+ */
+import { isUtf8 } from 'node:buffer';
+import { toUtf8 } from '@letterlock/protocol';
+import { usage, type CommandError } from '../exit-status.ts';
+
+export interface EnvFileEntry {
+  readonly name: string;
+  readonly value: string;
+  /** The line on which the entry starts, counted from 1. */
+  readonly line: number;
+  /** Whether backticks enclose the value. They stay, although dotenv would remove them. */
+  readonly hasBackticks: boolean;
+}
+
+/** Letters, digits and the punctuation that Java, .NET and Spring use in the names of settings. */
+const namePattern = /^[\p{L}\p{M}\p{N}_.:[\]-]+$/u;
+/** dotenv and Docker Compose agree on the first two escapes, and the third is the only way to write a quote. */
+const escapes: Readonly<Record<string, string>> = { n: '\n', r: '\r', '"': '"' };
+/** Docker Compose decodes these escapes, and dotenv keeps their backslash. */
+const disputedEscape = /^[\\$abftv0]$/;
+
+/**
+ * Returns the entries of an env file in their order.
+ * @param path - The path of the secret, for messages.
+ * @throws CommandError if a line is ambiguous or cannot become a variable.
+ */
+export function parseEnvFile(content: Uint8Array, path: string): EnvFileEntry[] {
+  const lines = decodeLines(content, path);
+  const entries = new Map<string, EnvFileEntry>();
+  const wholeSecret = `if the secret is one value, give it as --secret NAME=${path}`;
+  for (let index = 0; index < lines.length; index += 1) {
+    const line = index + 1;
+    const refuse = (cause: string, next: string): CommandError => refuseLine(path, line, cause, next);
+    // Files that were concatenated have a byte order mark in the middle.
+    const text = lines[index]!.replace(/^[ \t\uFEFF]+/, '');
+    if (text.trim() === '' || text.startsWith('#')) continue;
+    const sign = text.indexOf('=');
+    if (sign < 1) throw refuse('is not KEY=VALUE', `put a value of several lines in quotes; ${wholeSecret}`);
+    const name = trimSpaces(text.slice(0, sign)).replace(/^export[ \t]+/, '');
+    if (!namePattern.test(name) || name.endsWith(':')) {
+      const cause = 'has a space or another character before its "=" that a name cannot have';
+      throw refuse(cause, `write KEY=VALUE; ${wholeSecret}`);
+    }
+    const rest = text.slice(sign + 1);
+    const isQuoted = /^[ \t]*["']/.test(rest);
+    let value: string;
+    if (isQuoted) {
+      ({ value, lastIndex: index } = readQuoted(lines, index, rest, path));
+    } else {
+      value = trimSpaces(rest.split(/[ \t]#/, 1)[0]!);
+      if (looksLikeBase64(name, value, lines))
+        throw refuse('looks like base64 and not like KEY=VALUE', `put the value in quotes; ${wholeSecret}`);
+    }
+    const earlier = entries.get(name);
+    if (earlier !== undefined && earlier.value !== value)
+      throw refuse(`sets the same variable as line ${earlier.line}, to a different value`, 'remove one of the lines');
+    entries.set(name, { name, value, line, hasBackticks: !isQuoted && /^`.*`$/.test(value) });
+  }
+  return [...entries.values()];
+}
+
+function decodeLines(content: Uint8Array, path: string): string[] {
+  const bytes = toUtf8(content);
+  const lines = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)
+    .toString('latin1')
+    .split(/\r{0,2}\n|\r/);
+  if (bytes.buffer !== content.buffer) bytes.fill(0);
+  return lines.map((text, index) => {
+    const line = Buffer.from(text, 'latin1');
+    const next = `save the env file as UTF-8, or give binary content with --file NAME=${path}`;
+    if (line.includes(0)) throw refuseLine(path, index + 1, 'has a NUL byte, which a variable cannot hold', next);
+    // The encoding of a comment does not matter, but a line that only looks like one may be part of a quoted value.
+    if (isUtf8(line)) return line.toString();
+    if (/^[ \t]*#/.test(text)) return invalidComment;
+    throw refuseLine(path, index + 1, 'is not UTF-8', next);
+  });
+}
+
+/** Stands for a comment that is not UTF-8. No other line has a NUL. */
+const invalidComment = '#\0';
+
+/** Reads a quoted value that starts in `rest` and may continue on the following lines. */
+function readQuoted(
+  lines: readonly string[],
+  firstIndex: number,
+  rest: string,
+  path: string,
+): { readonly value: string; readonly lastIndex: number } {
+  const start = rest.search(/["']/);
+  const quote = rest[start];
+  let value = '';
+  for (let index = firstIndex; index < lines.length; index += 1) {
+    const refuse = (cause: string, next: string): CommandError => refuseLine(path, index + 1, cause, next);
+    const text = index === firstIndex ? rest.slice(start + 1) : lines[index]!;
+    if (text === invalidComment) throw refuse('is not UTF-8', 'save the env file as UTF-8');
+    for (let at = 0; at < text.length; at += 1) {
+      const character = text[at]!;
+      if (character === quote) {
+        if (/^[ \t]*(?:#|$)/.test(text.slice(at + 1))) return { value, lastIndex: index };
+        const opened = index === firstIndex ? '' : ` of the value that starts on line ${firstIndex + 1}`;
+        throw refuse(
+          `has text after the closing quote${opened}`,
+          'enclose the whole value in the other kind of quotes',
+        );
+      }
+      const escaped = quote === '"' && character === '\\' ? (text[at + 1] ?? '') : '';
+      if (disputedEscape.test(escaped)) {
+        const cause = 'has a backslash in double quotes that dotenv and Docker Compose read differently';
+        throw refuse(cause, 'write the exact value in single quotes');
+      }
+      const decoded = escapes[escaped];
+      value += decoded ?? character;
+      if (decoded !== undefined) at += 1;
+    }
+    value += '\n';
+  }
+  const next = 'close the quote, or enclose the whole value in the other kind of quotes';
+  throw refuseLine(path, firstIndex + 1, 'opens a quote that is never closed', next);
+}
+
+/** Recognizes a password or a line of a key whose padding was taken for the equals sign. Its "name" is the secret. */
+function looksLikeBase64(name: string, value: string, lines: readonly string[]): boolean {
+  if ((name.length + 1 + value.length) % 4 !== 0 || !/^[\w-]+$/.test(name)) return false;
+  if (value === '=') return true;
+  const isMixedCase = /[a-z]/.test(name) && /[A-Z]/.test(name);
+  if (value !== '' || !isMixedCase) return false;
+  // An empty variable with a name in camel case is more likely, unless the name is long and random or stands alone.
+  const isOnlyLine = lines.every((line) => line === '' || line === `${name}=`);
+  return isOnlyLine || (name.length > 16 && /\d[A-Za-z]+\d/.test(name));
+}
+
+function trimSpaces(text: string): string {
+  let end = text.length;
+  while (text[end - 1] === ' ' || text[end - 1] === '\t') end -= 1;
+  return text.slice(0, end).replace(/^[ \t]+/, '');
+}
+
+function refuseLine(path: string, line: number, cause: string, next: string): CommandError {
+  return usage(`Cannot use ${path}: line ${line} ${cause}`, next);
+}

@@ -1,0 +1,109 @@
+/**
+ * Collects the variables that secrets give to the program, and decides which ones it may receive.
+ * @module
+ */
+import { isUtf8 } from 'node:buffer';
+import { isPlainName } from '@letterlock/protocol';
+import { usage } from '../exit-status.ts';
+import { shownName } from '../given.ts';
+import { getEntryName } from './caller-state.ts';
+import { parseEnvFile } from './env-file.ts';
+import { canRunCode } from './unsafe-variables.ts';
+
+/** Linux limits `NAME=value` and its terminating byte to 32 pages. */
+const maxEntryBytes = 131_071;
+
+export class Variables {
+  readonly #values = new Map<string, { readonly value: string; readonly source: string }>();
+  readonly #only: ReadonlySet<string> | undefined;
+  readonly #warn: (text: string) => void;
+
+  /** @param only - The only names to take from env files. By default all names outside the deny list are taken. */
+  constructor(only: readonly string[] | undefined, warn: (text: string) => void) {
+    this.#only = only === undefined ? undefined : new Set(only);
+    this.#warn = warn;
+  }
+
+  /** Adds the variables of an env file, whose names the writer chose. */
+  addEnvFile(content: Uint8Array, path: string): void {
+    const entries = parseEnvFile(content, path);
+    if (entries.length === 0)
+      this.#warn(`${path} sets no variables. If the secret is one value, give it as --secret NAME=${path}.`);
+    for (const { name, value, line, hasBackticks } of entries) {
+      if (this.#only?.has(name) === false) continue;
+      const source = `line ${line} of ${path}`;
+      if (this.#only === undefined && canRunCode(name, value)) {
+        throw usage(
+          `Cannot run: ${source} gives ${showName(name)}, which can make programs run the writer's code`,
+          'list the variables that the program needs with --only, and include this one only if you trust the writer',
+        );
+      }
+      if (hasBackticks) this.#warn(`The value on ${source} keeps its backticks. Use single quotes to quote a value.`);
+      this.add(name, value, source);
+    }
+  }
+
+  /** Adds a whole secret, without its final line break, under a name that the reader chose. */
+  addWholeSecret(name: string, content: Uint8Array, path: string): void {
+    if (content.includes(0) || !isUtf8(content)) {
+      const cause = content.includes(0) ? 'has a NUL byte' : 'is not UTF-8 text';
+      throw usage(`Cannot run: ${path} ${cause}, so it cannot be a variable`, `give it as --file NAME=${path}`);
+    }
+    const text = Buffer.from(content.buffer, content.byteOffset, content.length).toString();
+    this.add(name, text.replace(/\r?\n$/, ''), path);
+  }
+
+  /**
+   * Adds one variable.
+   * @param source - Where the value comes from, for messages.
+   */
+  add(name: string, value: string, source: string): void {
+    const earlier = this.#values.get(name);
+    if (earlier !== undefined) {
+      throw usage(
+        `Cannot run: two secrets give ${showName(name)} (${earlier.source} and ${source})`,
+        'remove it from one of them, or use another name in NAME=path',
+      );
+    }
+    if (Buffer.byteLength(`${name}=${value}`) > maxEntryBytes) {
+      throw usage(
+        `Cannot run: ${source} is too large for a variable, which holds less than 128 KiB`,
+        'store the value as a secret of its own, and give it with --file NAME=path',
+      );
+    }
+    if (!/^[A-Za-z_]\w*$/.test(name)) {
+      this.#warn(
+        `${source} gives ${showName(name)}, which is not a shell identifier. The program receives it, but a shell in between may drop it.`,
+      );
+    }
+    this.#values.set(name, { value, source });
+  }
+
+  /**
+   * Returns the program's environment. As with `env`, a variable replaces the caller's in place or is added at the end.
+   * @throws CommandError if no secret gives a name that `--only` lists.
+   */
+  applyTo(environment: readonly Buffer[]): Buffer[] {
+    const missing = [...(this.#only ?? [])].filter((name) => !this.#values.has(name));
+    if (missing.length > 0) {
+      throw usage(
+        `Cannot run: no secret gives ${missing.map((name) => shownName(name)).join(', ')}, which --only lists`,
+        'check the spelling, or remove the name from --only',
+      );
+    }
+    const added = new Map([...this.#values].map(([name, { value }]) => [name, Buffer.from(`${name}=${value}`)]));
+    const kept = environment.flatMap((entry) => {
+      const name = getEntryName(entry);
+      if (!this.#values.has(name)) return [entry];
+      const replacement = added.get(name);
+      added.delete(name);
+      return replacement === undefined ? [] : [replacement];
+    });
+    return [...kept, ...added.values()];
+  }
+}
+
+/** A line that is not meant as `KEY=VALUE` has a part of a secret in place of the name. */
+function showName(name: string): string {
+  return /^[A-Z_][A-Z\d_]*$/.test(name) || isPlainName(name) ? name : 'a variable';
+}
