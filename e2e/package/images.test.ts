@@ -60,6 +60,9 @@ else
     expect(onBase).toMatch(ofPage);
     const digests = [...run(onBase.replace(ofPage, base)).matchAll(/digest: (sha256:[0-9a-f]{64})/g)];
     expect(digests).toHaveLength(2);
+    // The SBOM of an image on a base is read from the archive that docker wrote.
+    const bill = readFileSync(join(root, 'dist/image/letterlock-agent.sbom.json'), 'utf8');
+    expect(bill).toContain(`"pkg:generic/node@${process.versions.node}"`);
     const agent = `${engines.registry}/letterlock/letterlock-agent`;
     // Pulled again by that digest, it starts, and misses what the injector gives it.
     const start = `docker run --rm --network=none ${agent}@${digests[1]?.[1]} 2>&1 || true`;

@@ -11,8 +11,6 @@ export interface ImageProgram {
   readonly compiled?: string;
   /** Folders of .proto files, which are read from `../proto` beside the bundle. */
   readonly protoFolders: readonly string[];
-  /** Package whose dependencies are in the image. */
-  readonly workspace: string;
 }
 
 export const imagePrograms: Readonly<Record<string, ImageProgram>> = {
@@ -28,7 +26,6 @@ export const imagePrograms: Readonly<Record<string, ImageProgram>> = {
     },
     type: 'module',
     protoFolders: ['node_modules/etcd3/proto'],
-    workspace: '@letterlock/cli',
   },
   agent: {
     dockerfile: 'deploy/Dockerfile.agent',
@@ -40,6 +37,5 @@ export const imagePrograms: Readonly<Record<string, ImageProgram>> = {
     type: 'commonjs',
     compiled: 'agent',
     protoFolders: [],
-    workspace: '@letterlock/agent',
   },
 };

@@ -1,11 +1,13 @@
 /** `make image`: bundles programs and makes an image of each, with buildah, docker, podman or none of them, and a list of what is in it. @module */
-import { readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { copyFileSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
+import { licencesOf, noticesFile } from '../package/licences.ts';
 import { machineArchitecture } from './archive.ts';
-import { billOfMaterials } from './bill-of-materials.ts';
-import { bundle } from './bundle.ts';
+import { describeBundledPackages, writeBillOfMaterials } from './bill-of-materials.ts';
+import { bundle, setModes } from './bundle.ts';
 import { engineNames, findEngine, makeImage } from './engines.ts';
+import { describeImageBase } from './image-contents.ts';
 import { imagePrograms } from './image-programs.ts';
 
 const root = join(import.meta.dirname, '../..');
@@ -45,9 +47,13 @@ async function main(): Promise<void> {
     const program = imagePrograms[name]!;
     const context = join(output, name);
     bundle(root, program, context);
+    copyFileSync(join(root, 'LICENSE'), join(context, 'LICENSE'));
+    writeFileSync(join(context, noticesFile), licencesOf(root, context));
+    setModes(context);
     const file = join(output, `letterlock-${name}-${architecture}.tar`);
     const scratch = join(output, `.scratch-${name}`);
-    const image = `${values.repository}/letterlock-${name}:${version}`;
+    const repository = `${values.repository}/letterlock-${name}`;
+    const image = `${repository}:${version}`;
     await makeImage(engine, {
       name: image,
       dockerfile: join(root, program.dockerfile),
@@ -58,7 +64,11 @@ async function main(): Promise<void> {
       ...(values.base === undefined ? {} : { baseImage: values.base }),
     });
     rmSync(scratch, { recursive: true, force: true });
-    writeFileSync(join(output, `letterlock-${name}.sbom.json`), billOfMaterials(root, image, program.workspace));
+    writeBillOfMaterials(
+      join(output, `letterlock-${name}.sbom.json`),
+      { type: 'container', name: repository, version, file },
+      [...describeBundledPackages(root, context), ...describeImageBase(file, scratch)],
+    );
     const how = engine === 'none' ? 'without an engine' : `with ${engine}`;
     const mebibytes = Math.round(statSync(file).size / 1024 / 1024);
     const seconds = ((Date.now() - started) / 1000).toFixed(1);

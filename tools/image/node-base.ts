@@ -4,8 +4,9 @@
  * @module
  */
 import { spawnSync } from 'node:child_process';
-import { chmodSync, copyFileSync, mkdirSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
+import { chmodSync, copyFileSync, existsSync, mkdirSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { readNodeLicence } from '../package/licences.ts';
 import type { ImageConfiguration } from './dockerfile.ts';
 
 const authorities = '/etc/ssl/certs/ca-certificates.crt';
@@ -25,12 +26,22 @@ export const nodeBaseConfiguration: ImageConfiguration = {
 export function makeNodeBase(folder: string, node: string): void {
   rmSync(folder, { recursive: true, force: true });
   mkdirSync(folder, { recursive: true });
-  addProgram(folder, node, '/nodejs/bin/node');
+  const libraries = addProgram(folder, node, '/nodejs/bin/node');
   addFile(folder, authorities, authorities);
   const write = (path: string, text: string): void => {
     makeFolders(folder, dirname(path));
-    writeFileSync(join(folder, path), text, { mode: 0o644 });
+    writeFileSync(join(folder, path), text);
+    chmodSync(join(folder, path), 0o644);
   };
+  write('/nodejs/LICENSE', readNodeLicence());
+  // Distroless images record their packages in the same way, so the SBOM and vulnerability scanners find them.
+  const packages = findDebianPackages(libraries);
+  for (const { name, entry } of packages) {
+    write(`/var/lib/dpkg/status.d/${name}`, entry);
+    const copyright = `/usr/share/doc/${name}/copyright`;
+    if (existsSync(copyright)) addFile(folder, copyright, copyright);
+  }
+  if (packages.length > 0) addFile(folder, '/etc/os-release', '/etc/os-release');
   write(
     '/etc/passwd',
     'root:x:0:0:root:/root:/sbin/nologin\nnonroot:x:65532:65532:nonroot:/home/nonroot:/sbin/nologin\n',
@@ -41,13 +52,35 @@ export function makeNodeBase(folder: string, node: string): void {
   chmodSync(join(folder, 'tmp'), 0o1777);
 }
 
-/** Copies a program of this machine, and the shared objects that it loads. */
-export function addProgram(folder: string, source: string, target: string): void {
+/** Copies a program of this machine, and the shared objects that it loads. @returns The paths of the shared objects. */
+export function addProgram(folder: string, source: string, target: string): readonly string[] {
   addFile(folder, source, target, 0o755);
   const { status, stdout, stderr } = spawnSync('ldd', [source], { encoding: 'utf8' });
   // A static program has none.
   if (status !== 0 && !/not a dynamic executable/.test(stderr)) throw new Error(`Cannot read ${source}: ${stderr}`);
-  for (const path of sharedObjects(stdout)) addFile(folder, path, path, 0o755);
+  const libraries = sharedObjects(stdout);
+  for (const path of libraries) addFile(folder, path, path, 0o755);
+  return libraries;
+}
+
+/** Returns the dpkg entries of the packages that the libraries and the CA list come from, or none without dpkg. */
+function findDebianPackages(
+  libraries: readonly string[],
+): readonly { readonly name: string; readonly entry: string }[] {
+  const query = (...words: readonly string[]): string => {
+    const { stdout, error } = spawnSync('dpkg-query', words, { encoding: 'utf8' });
+    return error === undefined ? stdout : '';
+  };
+  // /lib is a link to /usr/lib, and a package may have registered its files under either name.
+  const paths = libraries.map((path) => realpathSync(path)).flatMap((path) => [path, path.replace(/^\/usr/, '')]);
+  const owners = [...query('--search', ...paths).matchAll(/^(\S+): \//gm)].map(([, owner = '']) => owner);
+  if (owners.length === 0) return [];
+  const format = ['Package', 'Status', 'Architecture', 'Version'].map((key) => `${key}: \${${key}}\n`).join('');
+  // The CA list is generated when its package is installed, so no package owns the file.
+  return query('--show', `--showformat=${format}Source: \${source:Package}\n\n`, ...new Set(owners), 'ca-certificates')
+    .split('\n\n')
+    .filter((entry) => entry !== '')
+    .map((entry) => ({ name: /^Package: (\S+)/.exec(entry)![1]!, entry: `${entry}\n` }));
 }
 
 /** Paths in the output of ldd. @throws Error if one is not found */

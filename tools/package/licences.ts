@@ -1,22 +1,45 @@
-/** The licences of the packages that a bundle holds, which ask to travel with their code. @module */
-import { readdirSync, readFileSync } from 'node:fs';
+/** Collects the licence notices that must be distributed with third-party code. @module */
+import { existsSync, readdirSync, readFileSync, realpathSync } from 'node:fs';
 import { join } from 'node:path';
+import { findBundledPackages, type BundledPackage } from '../image/bundled-packages.ts';
 
-/** @param folder - of bundled files; esbuild says above each part which file it was */
+/** The name of the file with the notices, in every artifact. */
+export const noticesFile = 'THIRD-PARTY-LICENCES.txt';
+
+/** Returns the notices of all packages that are bundled in a folder. */
 export function licencesOf(root: string, folder: string): string {
-  const texts = readdirSync(folder)
-    .filter((name) => name.endsWith('.js'))
-    .map((name) => readFileSync(join(folder, name), 'utf8'));
-  const found = texts.flatMap((text) => [...text.matchAll(/^ *\/\/ (node_modules\/(?:@[^/\n]+\/)?[^/\n]+)\//gm)]);
-  const packages = [...new Set(found.map(([, path = '']) => path))].toSorted();
-  return packages.map((path) => licenceOf(join(root, path))).join('\n');
+  return findBundledPackages(root, folder)
+    .map((each) => formatNotice(root, each))
+    .join('\n');
 }
 
-function licenceOf(folder: string): string {
-  const { name, version, license } = JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8')) as Readonly<
-    Record<string, string>
-  >;
-  const file = readdirSync(folder).find((each) => /^licen[cs]e/i.test(each));
-  const text = file === undefined ? '' : `\n${readFileSync(join(folder, file), 'utf8').trim()}\n`;
-  return `=== ${name} ${version}: ${license}\n${text}`;
+/**
+ * Returns the licence of the running Node, which also covers the libraries that are compiled into it.
+ * If the installation has no licence file, as with some system packages, the result is a link to it.
+ */
+export function readNodeLicence(): string {
+  const file = join(realpathSync(process.execPath), '../../LICENSE');
+  const link = `See https://github.com/nodejs/node/blob/${process.version}/LICENSE\n`;
+  return existsSync(file) ? readFileSync(file, 'utf8') : link;
+}
+
+function formatNotice(root: string, { name, version, licence, path }: BundledPackage): string {
+  const folder = join(root, path);
+  // The Apache licence also requires NOTICE files to be passed on.
+  const texts = readdirSync(folder, { withFileTypes: true })
+    .filter(
+      (entry) => entry.isFile() && /licen[cs]e|notice|^copying/i.test(entry.name) && !/\.[cm]?[jt]s$/.test(entry.name),
+    )
+    .map((entry) => entry.name)
+    .toSorted()
+    .map((file) => readFileSync(join(folder, file), 'utf8'));
+  const notices = texts.length > 0 ? texts : findLicenceInReadme(folder);
+  return `=== ${name} ${version}: ${licence ?? 'no licence declared'}\n${notices.map((text) => `\n${text.trim()}\n`).join('')}`;
+}
+
+/** Some packages have their licence only as the last section of their README. */
+function findLicenceInReadme(folder: string): readonly string[] {
+  const readme = readdirSync(folder).find((name) => /^readme/i.test(name));
+  const text = readme === undefined ? '' : readFileSync(join(folder, readme), 'utf8');
+  return /^#* *licen[cs]e\b[^]*/im.exec(text) ?? [];
 }

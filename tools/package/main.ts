@@ -4,8 +4,9 @@ import { createHash } from 'node:crypto';
 import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
-import { billOfMaterials } from '../image/bill-of-materials.ts';
+import { describeBundledPackages, describeNode, writeBillOfMaterials } from '../image/bill-of-materials.ts';
 import { makeExecutable, platforms } from './executable.ts';
+import { licencesOf, noticesFile, readNodeLicence } from './licences.ts';
 import { stage } from './stage.ts';
 
 const root = join(import.meta.dirname, '../..');
@@ -33,14 +34,32 @@ function main(): void {
   const output = join(root, 'dist/package');
   rmSync(output, { recursive: true, force: true });
   mkdirSync(output, { recursive: true });
-  packWithout(['private', 'workspaces', 'scripts', 'devDependencies', 'overrides'], output);
-  pack(join(program, 'client'), output);
-  for (const platform of platforms.filter((each) => values.platform.includes(each)))
-    makeExecutable(root, program, platform, join(output, `letterlock-${platform}`));
   const { version } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')) as { readonly version: string };
-  const bill = billOfMaterials(root, `letterlock:${version}`, '@letterlock/cli');
+  const commandFolder = packWithout(['private', 'workspaces', 'scripts', 'devDependencies', 'overrides'], output);
+  const clientFolder = join(program, 'client');
+  pack(clientFolder, output);
+  const npmPackages = [
+    { type: 'application', name: 'letterlock', baseName: 'letterlock', folder: commandFolder },
+    { type: 'library', name: '@letterlock/client', baseName: 'letterlock-client', folder: clientFolder },
+  ] as const;
+  for (const { type, name, baseName, folder } of npmPackages) {
+    const artifact = { type, name, version, file: join(output, `${baseName}-${version}.tgz`) };
+    writeBillOfMaterials(join(output, `${baseName}.sbom.json`), artifact, describeBundledPackages(root, folder));
+  }
+  for (const platform of platforms.filter((each) => values.platform.includes(each))) {
+    const name = `letterlock-${platform}`;
+    const file = join(output, name);
+    makeExecutable(root, program, platform, file);
+    const embedded = join(program, 'lib');
+    const node = describeNode(readFileSync(file));
+    writeBillOfMaterials(`${file}.sbom.json`, { type: 'application', name, version, file }, [
+      ...describeBundledPackages(root, embedded),
+      node,
+    ]);
+    const nodeNotice = `=== node ${node.version}: MIT\n\n${readNodeLicence()}`;
+    writeFileSync(join(output, noticesFile), `${licencesOf(root, embedded)}\n${nodeNotice}`);
+  }
   const names = readdirSync(output).toSorted();
-  writeFileSync(join(output, 'letterlock.sbom.json'), bill);
   writeFileSync(join(output, 'SHA256SUMS'), names.map((name) => `${sumOf(join(output, name))}  ${name}\n`).join(''));
   for (const name of names) {
     const mebibytes = (statSync(join(output, name)).size / 1024 / 1024).toFixed(1);
@@ -48,8 +67,8 @@ function main(): void {
   }
 }
 
-/** The package of the repository without what only a checkout needs: npm warns of its script at each installation. */
-function packWithout(members: readonly string[], output: string): void {
+/** The package of the repository without what only a checkout needs: npm warns of its script at each installation. @returns The folder that was packed. */
+function packWithout(members: readonly string[], output: string): string {
   const folder = join(root, '.cache/package/letterlock');
   rmSync(folder, { recursive: true, force: true });
   const manifest = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')) as {
@@ -60,6 +79,7 @@ function packWithout(members: readonly string[], output: string): void {
   const kept = Object.entries(manifest).filter(([name]) => !members.includes(name));
   writeFileSync(join(folder, 'package.json'), `${JSON.stringify(Object.fromEntries(kept), undefined, 2)}\n`);
   pack(folder, output);
+  return folder;
 }
 
 /** `npm pack`, which leaves out what `files` does not name. */
