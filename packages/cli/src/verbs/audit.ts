@@ -109,7 +109,7 @@ const pollMilliseconds = 300;
 export const tailAudit = defineVerb({
   description:
     'Shows time, act, object, who and outcome, one line each; with --output json the lines as they are. It verifies nothing: ' +
-    'that is "letterlock audit verify". Files may be compressed with gzip or zstd. Several files, in any order, are merged by time.',
+    'that is "letterlock audit verify FILE". Files may be compressed with gzip or zstd. Several files, in any order, are merged by time.',
   arguments: { '<file...>': 'files of audit lines; - for standard input' },
   options: {
     '--lines <count>': `how many lines at first; default ${defaultLines}`,
