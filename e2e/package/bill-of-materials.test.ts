@@ -29,6 +29,15 @@ beforeAll(() => {
 });
 afterAll(() => rmSync(parent, { recursive: true, force: true }));
 
+const expectedPackages = new Map<string, Promise<readonly string[]>>();
+
+/** Caches the result of `listPackagesByMetafile`, because three artifacts hold the same bundle. */
+function listExpectedPackages(entryPoints: readonly string[]): Promise<readonly string[]> {
+  const key = entryPoints.join(' ');
+  if (!expectedPackages.has(key)) expectedPackages.set(key, listPackagesByMetafile(entryPoints));
+  return expectedPackages.get(key)!;
+}
+
 /** Asks esbuild which packages contribute code to a bundle of these entry points. Returns `name@version`, sorted. */
 async function listPackagesByMetafile(entryPoints: readonly string[]): Promise<readonly string[]> {
   const { metafile } = await build({
@@ -116,7 +125,7 @@ describe('the npm packages', () => {
     const archive = join(built, `${name}-${version}.tgz`);
     const components = readComponents(join(built, `${name}.sbom.json`), archive);
     const folder = join(unpack(archive), 'package');
-    const expected = await listPackagesByMetafile(entries);
+    const expected = await listExpectedPackages(entries);
     expect(select(components, 'npm')).toEqual(expected);
     expect(components).toHaveLength(expected.length);
     expectInBytes(readScripts(folder), expected);
@@ -129,7 +138,7 @@ describe('the executables', () => {
     '%s lists and credits Node and its packages',
     async (name) => {
       const components = readComponents(join(built, `${name}.sbom.json`), join(built, name));
-      const expected = await listPackagesByMetafile(entriesOf('server'));
+      const expected = await listExpectedPackages(entriesOf('server'));
       expect(select(components, 'npm')).toEqual(expected);
       expect(components.map((each) => each.name)).toEqual(expect.arrayContaining(['@grpc/grpc-js', 'yaml']));
       const bytes = readFileSync(join(built, name));
@@ -162,7 +171,7 @@ describe('the images', () => {
       const image = mkdtempSync(join(parent, 'image-'));
       for (const layer of Layers) unpack(join(layout, layer), image);
 
-      const expected = await listPackagesByMetafile(entriesOf(name));
+      const expected = await listExpectedPackages(entriesOf(name));
       expect(select(components, 'npm')).toEqual(expected);
       expectInBytes(readScripts(join(image, 'app')), expected);
       expect(listNotices(join(image, 'app', noticesFile))).toEqual(expected);
