@@ -11,10 +11,7 @@ interface Machine {
 }
 
 /** Runs `.ci/run` with a make that answers each target with the given lines, and with failure when they start with `!`. */
-function run(
-  answers: Readonly<Record<string, string>>,
-  { minutes = 0, hasNamespaces = true }: Machine = {},
-) {
+function run(answers: Readonly<Record<string, string>>, { minutes = 0, hasNamespaces = true }: Machine = {}) {
   using scratch = mkdtempDisposableSync(join(tmpdir(), 'letterlock-ci-'));
   const folder = scratch.path;
   mkdirSync(join(folder, '.ci'));
