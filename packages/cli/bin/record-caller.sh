@@ -6,12 +6,12 @@
 # The environment can hold credentials, so it travels in variables and never in arguments. /proc has it as the caller
 # gave it, including the names that a shell drops.
 if [ -r /proc/self/environ ]; then
-  { letterlock_environment=$(base64); } </proc/self/environ
+  { letterlock_environment=$(base64 && echo .); } </proc/self/environ
   letterlock_descriptors=/proc/self/fd
   # bash and BusyBox ignore SIGQUIT for themselves, so only a child shows which signals the caller ignores.
   LETTERLOCK_CALLER=$(exec grep -E '^Sig(Blk|Ign):' /proc/self/status)
 else
-  letterlock_environment=$(env -0 | base64)
+  letterlock_environment=$(env -0 >/dev/null 2>&1 && env -0 | base64 && echo .)
   letterlock_descriptors=/dev/fd
   # Without /proc, a child that survives a signal shows that the signal is ignored.
   letterlock_ignored=0
@@ -23,9 +23,9 @@ else
   LETTERLOCK_CALLER=$(printf 'SigIgn: %x' "$letterlock_ignored")
 fi
 
-# Linux limits one variable to 128 KiB.
+# Linux limits one variable to 128 KiB, and BusyBox limits fold to 10000 columns. The dot marks a complete copy.
 letterlock_count=0
-for letterlock_each in $(printf %s "$letterlock_environment" | tr -d '\r\n' | fold -w 65536); do
+for letterlock_each in $(printf %s "$letterlock_environment" | tr -d '\r\n' | fold -w 8192); do
   export "LETTERLOCK_CALLER_$letterlock_count=$letterlock_each"
   letterlock_count=$((letterlock_count + 1))
 done

@@ -48,7 +48,7 @@ export function takeLauncherRecord(): CallerState {
   const words = readWords();
   return {
     words: field('Prefixed') === undefined ? words : words.map((word) => word.subarray(1)),
-    environment: takeSavedEnvironment() ?? (record === undefined ? readEnvironment() : []),
+    environment: takeSavedEnvironment() ?? readEnvironment(),
     ignoredSignals: mask('SigIgn'),
     blockedSignals: mask('SigBlk') ?? 0n,
     openFilesLimit: toBigInt(field('OpenFiles')),
@@ -78,7 +78,7 @@ export function readEntryRecord(libc: Libc): CallerState {
 
 /** Encodes an environment as the launcher does, in entries that the next start of Letterlock reads. */
 export function saveEnvironment(environment: readonly Buffer[]): Buffer[] {
-  const text = Buffer.concat(environment.flatMap((entry) => [entry, Buffer.of(0)])).toString('base64');
+  const text = `${Buffer.concat(environment.flatMap((entry) => [entry, Buffer.of(0)])).toString('base64')}.`;
   return Array.from({ length: Math.ceil(text.length / partCharacters) }, (_, index) =>
     Buffer.from(`${recordName}_${index}=${text.slice(index * partCharacters, (index + 1) * partCharacters)}`),
   );
@@ -96,7 +96,9 @@ function takeSavedEnvironment(): Buffer[] | undefined {
     parts.push(process.env[name]!);
     delete process.env[name];
   }
-  return parts.length === 0 ? undefined : splitStrings(Buffer.from(parts.join(''), 'base64'));
+  const text = parts.join('');
+  // The dot is missing if the launcher could not run one of its tools.
+  return text.endsWith('.') ? splitStrings(Buffer.from(text.slice(0, -1), 'base64')) : undefined;
 }
 
 /** Prefers /proc, because `process.argv` has lost the bytes that are not UTF-8. */
@@ -108,7 +110,7 @@ function readWords(): Buffer[] {
 }
 
 function readEnvironment(): Buffer[] {
-  const entries = readProcessFile('environ');
+  const entries = readProcessFile('environ')?.filter((entry) => !getEntryName(entry).startsWith(recordName));
   return entries ?? Object.entries(process.env).map(([name, value]) => Buffer.from(`${name}=${value}`));
 }
 

@@ -134,6 +134,14 @@ describe('letterlock run', () => {
     expect({ stdout, stderr }).toEqual({ stdout: '--no-such-option shop\n', stderr: '' });
   });
 
+  test("passes the shell's environment on if the launcher cannot encode the caller's", async () => {
+    mkdirSync(people.home.path('broken'));
+    writeFileSync(people.home.path('broken/base64'), '#!/bin/sh\nexit 1\n', { mode: 0o755 });
+    const { stdout } = await runInShell('PATH=$PWD/broken:$PATH KEPT=yes "$0" run --secret team-a/db -- env');
+    expect(stdout.split('\n')).toEqual(expect.arrayContaining(['KEPT=yes', 'USER=shop']));
+    expect(stdout).not.toContain('LETTERLOCK_CALLER');
+  });
+
   test('starts the program and removes its file in a Node without node:ffi, with a warning', async () => {
     const node = [process.execPath, '--no-experimental-ffi', '--no-warnings', '--conditions=@letterlock/source'];
     const given = ['run', '--secret', 'team-a/db', '--file', 'KEY=team-a/password', '--', 'sh', '-c'];
