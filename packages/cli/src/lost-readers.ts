@@ -1,6 +1,7 @@
 /** Warns a writer about the readers who can read a secret's latest version and will not be able to read the next. @module */
 import type { SecretReaders } from '@letterlock/client';
 import { isProblemError } from '@letterlock/protocol';
+import { suggest } from './advice.ts';
 import type { Connected } from './connect.ts';
 import type { Context } from './context.ts';
 import { usage } from './exit-status.ts';
@@ -58,7 +59,7 @@ export async function warnAfterWrite(
   else if (write.isDefault && compared === undefined) {
     context.output.warn(
       `Only you can read version ${written}, and the readers of any earlier version could not be determined. ` +
-        `Add readers with: letterlock secret share ${write.path} --with NAME`,
+        `Add readers with: ${suggest(`secret share ${write.path} --with NAME`)}`,
     );
   }
 }
@@ -71,7 +72,7 @@ export function warnOfDropped(context: Context, dropped: readonly string[]): voi
 /** Returns true if any reader loses access. A revoked reader has none to lose. */
 async function warnOfLostReaders(
   context: Context,
-  { client }: Connected,
+  { client, identity }: Connected,
   write: PlannedWrite,
   before: SecretReaders,
 ): Promise<boolean> {
@@ -80,10 +81,12 @@ async function warnOfLostReaders(
   const lost = leftOut.filter((id) => !revoked.has(id)).map((id) => nameAndId(context, id));
   if (lost.length === 0) return false;
   const cause = write.isDefault ? 'Without --to, only you can read the new version.' : '--to replaces the readers.';
+  const share = `secret share ${write.path} --with NAME`;
+  const isReader = write.readers.includes(identity.id);
   context.output.warn(
     `${cause} These readers of version ${before.ver} of ${write.path} lose access: ${lost.join(', ')}. ` +
-      `To keep the readers, write with --same-readers. To add one back afterwards, a reader runs: ` +
-      `letterlock secret share ${write.path} --with NAME`,
+      `To keep the readers, write with --same-readers. To add one back afterwards, ` +
+      (isReader ? `run: ${suggest(share)}` : `a reader runs: letterlock ${share}`),
   );
   return true;
 }

@@ -1,5 +1,6 @@
 /** Why a wrap cannot be opened or revoked any more: by whom, when, and whether that is proved. @module */
 import { isProblemError } from '@letterlock/protocol';
+import { suggest } from './advice.ts';
 import type { Context } from './context.ts';
 import { CommandError } from './exit-status.ts';
 import { shownName } from './given.ts';
@@ -70,7 +71,7 @@ export function explainSecretRefusal(context: Context, path: string, error: unkn
     return new CommandError(
       'usage',
       `Cannot write ${path}: its latest version is ${ver} already`,
-      `look at it with "letterlock secret read", then write version ${ver + 1}, or run the command again without --ver`,
+      `look at it with "${suggest(`secret read ${path}`)}", then write version ${ver + 1}, or run the command again without --ver`,
       error,
     );
   }
@@ -86,7 +87,7 @@ export function explainSecretRefusal(context: Context, path: string, error: unkn
   if (error.code !== 'gone' || !(refusal instanceof CommandError)) return refusal;
   const next =
     ver === undefined
-      ? `see which versions are left: letterlock secret versions ${path}`
-      : `version ${ver} is still there: letterlock secret read ${path} --ver ${ver}`;
+      ? `see which versions are left: ${suggest(`secret versions ${path}`)}`
+      : `version ${ver} is still there: ${suggest(`secret read ${path} --ver ${ver}`)}`;
   return new CommandError(refusal.exit, refusal.message, next, error);
 }

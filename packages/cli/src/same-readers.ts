@@ -1,5 +1,6 @@
 /** `secret write --same-readers`: which writers are trusted to have chosen the readers, and the refusals. @module */
 import { IntegrityError, type RewrittenSecret, type UpdateSecretOptions } from '@letterlock/client';
+import { suggest } from './advice.ts';
 import type { Connected } from './connect.ts';
 import type { Context } from './context.ts';
 import { CommandError, explainProblem } from './exit-status.ts';
@@ -28,7 +29,7 @@ export async function writeForSameReaders(
     const reason = error instanceof IntegrityError ? error.reason : undefined;
     if (reason === 'writer_not_allowed') {
       const message = `${cannot}: its latest version was written by ${writer}, who is not pinned here`;
-      const pin = `confirm that id with its owner and run: letterlock identity show ${writer} --pin NAME`;
+      const pin = `confirm that id with its owner and run: ${suggest(`identity show ${writer} --pin NAME`)}`;
       throw new CommandError('integrity', message, `${nameReaders}, or ${pin}`, error);
     }
     if (reason === 'writer_revoked') {

@@ -4,7 +4,7 @@ import { isSecretPath, limits } from '@letterlock/protocol';
 import type { Connected } from './connect.ts';
 import type { Context } from './context.ts';
 import { usage } from './exit-status.ts';
-import { readRegularFile, readStream } from './files/read-file.ts';
+import { readInputFile, readStream } from './files/read-file.ts';
 import { fetchKeyset } from './people.ts';
 import { readHidden } from './prompt.ts';
 
@@ -21,7 +21,7 @@ export function checkSecretPath(path: string): string {
 export function parseVersion(text: string): number {
   const version = Number(text);
   if (/^[1-9][0-9]*$/.test(text) && Number.isSafeInteger(version)) return version;
-  throw usage('Cannot use --ver: a version is a positive integer', 'see "letterlock secret versions"');
+  throw usage('Cannot use --ver: a version is a positive integer', 'see "letterlock secret versions PATH"');
 }
 
 /** The verified keysets of names or ids, each once. @throws usage for more than a secret can have */
@@ -50,7 +50,7 @@ export async function readSecret(
   question = 'Secret',
 ): Promise<SecretBytes> {
   if (file !== undefined && file !== '-')
-    return SecretBytes.take(readRegularFile(file, limits.contentBytes, 'the secret').bytes);
+    return SecretBytes.take(readInputFile(file, limits.contentBytes, 'the secret').bytes);
   const secret = context.terminal.isInteractive
     ? await readHidden(
         context.terminal,

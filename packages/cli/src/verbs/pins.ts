@@ -28,12 +28,13 @@ export const listNames = defineVerb({
   examples: { 'letterlock identity list': 'list names and ids' },
   async run(context) {
     const names = context.knownIdentities.names();
+    const keysets = context.knownIdentities.keysets();
     const ids = Object.values(names);
     const described = ids.length === 0 ? undefined : await askForRevocations(context, ids);
     const identities = Object.entries(names)
       .toSorted(([a], [b]) => (a < b ? -1 : 1))
       .map(([name, id]) => {
-        const seen = context.knownIdentities.seen(id);
+        const seen = keysets[id];
         return { name, id, seq: seen?.seq, callsItself: seen?.name, ...described?.mark(id) };
       });
     const hasRevoked = identities.some(({ revoked }) => revoked);

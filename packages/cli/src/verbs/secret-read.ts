@@ -1,6 +1,7 @@
 /** `letterlock secret read`: reads a version of a secret and delivers its content. @module */
 import { SecretBytes, type BindingSecretName, type ReadBindingSecret } from '@letterlock/client';
 import { encodeUtf8 } from '@letterlock/protocol';
+import { suggest } from '../advice.ts';
 import { parseBindingSecret, registerByBinding } from '../bindings.ts';
 import { connect } from '../connect.ts';
 import type { Context } from '../context.ts';
@@ -50,7 +51,7 @@ export const verb = defineVerb({
     using read = await context
       .progress('Reading', connected.client.readSecret(path, { ver, isWriterAllowed, signal: context.signal }))
       .catch((error: unknown) => {
-        throw explainSecretRefusal(context, path, explain(error, 'see "letterlock secret versions"'));
+        throw explainSecretRefusal(context, path, explain(error, `see "${suggest(`secret versions ${path}`)}"`));
       });
     await deliverAgain(delivery, read.content.expose());
     if (delivery.file === undefined) return;

@@ -1,5 +1,6 @@
 /** `letterlock secret remove`: destroys every version of a secret, or of all secrets in a folder. @module */
 import { isProblemError } from '@letterlock/protocol';
+import { suggest } from '../advice.ts';
 import { connect, type Connected } from '../connect.ts';
 import type { Context } from '../context.ts';
 import { CommandError, usage } from '../exit-status.ts';
@@ -75,7 +76,7 @@ async function planRemoval(context: Context, connected: Connected, target: Targe
   if (!target.includesFolder) {
     const below = await orAbsent(connected.client.listSecrets({ path, signal: context.signal }));
     if (plan === undefined && below !== undefined && below.length > 0) {
-      throw usage(`Cannot remove ${path}: it is a folder`, `run: letterlock secret remove ${path} --recursive`);
+      throw usage(`Cannot remove ${path}: it is a folder`, `run: ${suggest(`secret remove ${path} --recursive`)}`);
     }
     if (below?.some(({ state, hasOlderVersions }) => state !== 'DESTROYED' || hasOlderVersions) === true) {
       context.output.note(`The folder ${path}/ is kept. Add --recursive to remove it too.`);
@@ -85,7 +86,7 @@ async function planRemoval(context: Context, connected: Connected, target: Targe
   throw new CommandError(
     'denied',
     `Cannot find ${shownName(path)}: no secret or folder is here for this caller`,
-    'check the path with "letterlock secret list", and that you have a grant with list, read or write for it',
+    `check the path with "${suggest('secret list')}", and that you have a grant with list, read or write for it`,
   );
 }
 

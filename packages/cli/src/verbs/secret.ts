@@ -1,6 +1,7 @@
 /** `letterlock secret list`, `versions`, `share` and `destroy`: all that is done with secrets but to write and read them. @module */
 import type { ListedSecret } from '@letterlock/client';
 import { isProblemError } from '@letterlock/protocol';
+import { suggest } from '../advice.ts';
 import { connect } from '../connect.ts';
 import { CommandError, usage } from '../exit-status.ts';
 import { warnOfDropped } from '../lost-readers.ts';
@@ -113,14 +114,13 @@ export const shareSecret = defineVerb({
 export const destroyVersion = defineVerb({
   description:
     'For holders of the verb destroy. The ciphertext and every reader’s key slot are deleted; nobody can undo it. Its number is ' +
-    'not used again, and other versions stay. "letterlock secret remove" destroys all versions of a secret or a folder.',
+    'not used again, and other versions stay. "letterlock secret remove PATH" destroys all versions of a secret or a folder.',
   arguments: { '<path>': 'path of the secret' },
   options: { '--ver <number>': 'the version' },
   examples: { 'letterlock secret destroy team-a/db/password --ver 3': 'destroy version 3 for ever' },
   async run(context, { arguments: [given = ''], options }) {
     const path = checkSecretPath(given);
-    const advice =
-      'the version, from "letterlock secret versions", or destroy all versions with "letterlock secret remove"';
+    const advice = `the version, from "${suggest(`secret versions ${path}`)}", or destroy all versions with "${suggest(`secret remove ${path}`)}"`;
     const ver = parseVersion(required(options.ver, '--ver', advice));
     using connected = await connect(context);
     const { signal } = context;
@@ -134,7 +134,7 @@ export const destroyVersion = defineVerb({
       );
       const below = isSecret ? [] : await connected.client.listSecrets({ path, signal }).catch(() => []);
       if (below.length === 0) throw error;
-      const next = `remove it with all its secrets: letterlock secret remove ${path} --recursive`;
+      const next = `remove it with all its secrets: ${suggest(`secret remove ${path} --recursive`)}`;
       throw new CommandError('denied', `Cannot destroy a version of ${path}: it is a folder`, next, error);
     });
     const receipt = await workOnSecret(context, path, 'Destroying', destroying);

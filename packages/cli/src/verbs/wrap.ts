@@ -37,7 +37,8 @@ export const verb = defineVerb({
     'A secret as an argument is refused: other users of this machine could see it.',
   options,
   singleValued: {
-    '--to': 'a wrap has one recipient, so run the command once for each, or use "letterlock secret write"',
+    '--to':
+      'a wrap has one recipient, so run the command once for each, or use "letterlock secret write PATH --to NAME NAME"',
   },
   examples: {
     'letterlock wrap --to bob --path team-a/db --file db.pem': 'wrap a file',
@@ -113,7 +114,7 @@ function offlineKeyset(context: Context, to: string, file: string | undefined): 
   if (jws === undefined) {
     throw usage(
       `Cannot seal for ${to}: no keyset of this identity was seen here`,
-      'fetch it with "letterlock identity show", or give --keyset',
+      'fetch it with "letterlock identity show ID", or give --keyset',
     );
   }
   const keyset = verifyKeyset(jws);
