@@ -31,7 +31,14 @@ test.each([
   const id = (await startMainJob(place, command))();
   place.variables['HOME'] = '/dev/null';
 
-  const { status, output } = place.try('bash', '-c', '"$0" open "$1" --quiet --key <(cat bob.key)', command, id);
+  const { status, output } = place.try(
+    'bash',
+    '--norc',
+    '-c',
+    '"$0" open "$1" --quiet --key <(cat bob.key)',
+    command,
+    id,
+  );
 
   expect(output).toMatch(new RegExp(`^${secret}(?:letterlock: Warning: .*\\n)+$`));
   expect(output).toContain('This open cannot be resumed');

@@ -9,7 +9,7 @@ const people = usePeople();
 
 function paste(home: Home, command: string | undefined): Promise<Ran> {
   const script = `letterlock() { "$0" "$@"; }; ${command ?? 'false'}`;
-  return finish(startProgram('bash', ['-c', script, program], { home }));
+  return finish(startProgram('bash', ['--norc', '-c', script, program], { home }));
 }
 
 /** Options for a key whose file name needs quoting. */

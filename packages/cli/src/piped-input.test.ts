@@ -7,7 +7,7 @@ const people = usePeople();
 
 function bash(script: string, input = ''): Promise<Ran> {
   const defined = `letterlock() { "$0" "$@"; }; ${script}`;
-  return finish(startProgram('bash', ['-c', defined, program], people.as('stranger')), input);
+  return finish(startProgram('bash', ['--norc', '-c', defined, program], people.as('stranger')), input);
 }
 
 describe('a key', () => {
