@@ -86,6 +86,11 @@ describe('letterlock audit verify', () => {
     expect(stdout).toMatch(/^[ -~\n]+$/);
   });
 
+  test('names a directory among the files', async () => {
+    const { stderr } = await run('verify', 'audit.jsonl', '.', '--trust', fingerprint);
+    expect(stderr).toContain('Cannot read .: it is a directory');
+  });
+
   test('needs a fingerprint, and no address', async () => {
     const { status, stderr } = await run('verify', 'audit.jsonl');
     expect({ status, stderr }).toEqual({

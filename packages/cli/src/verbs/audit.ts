@@ -69,6 +69,8 @@ export const verifyAudit = defineVerb({
 });
 
 function openLines(context: Context, file: string): AsyncIterable<AuditLine> {
+  if (file !== '-' && statSync(file).isDirectory())
+    throw usage(`Cannot read ${file}: it is a directory`, 'give the audit files in it');
   return readAuditLines(file === '-' ? context.input : createReadStream(file), file === '-' ? '/dev/stdin' : file);
 }
 
