@@ -12,6 +12,7 @@ import {
   type FakeCluster,
 } from '../testing/fake-cluster.ts';
 import { diagnoseCluster } from './diagnose-cluster.ts';
+import type { Kubectl } from './kubectl.ts';
 
 const now = 1_800_000_000;
 const sound = soundCluster(now);
@@ -208,14 +209,14 @@ const faults: readonly {
     cluster: withObjects({ leases: [leaseAt(now - 61)] }),
     level: 'warn',
     check: 'clocks',
-    found: 'node-1 by 61 s',
+    found: 'node-1 is 61 s behind this machine',
   },
   {
     name: 'the clock of a node is ahead',
     cluster: withObjects({ leases: [leaseAt(now + 6)] }),
     level: 'warn',
     check: 'clocks',
-    found: 'node-1 by -6 s',
+    found: 'node-1 is 6 s ahead of this machine',
   },
   {
     name: 'a namespace with a binding has no Pod Security',
@@ -228,7 +229,7 @@ const faults: readonly {
 
 describe('diagnoseCluster()', () => {
   test('finds nothing in a sound cluster', async () => {
-    const findings = await diagnoseCluster(fakeKubectl(sound), now);
+    const findings = await diagnoseCluster(fakeKubectl(sound), () => now);
     expect(findings.map(({ check, level }) => `${check}: ${level}`)).toEqual(
       [
         'server',
@@ -246,7 +247,7 @@ describe('diagnoseCluster()', () => {
   });
 
   test.each(faults)('says when $name', async ({ cluster, level, check, found }) => {
-    const findings = await diagnoseCluster(fakeKubectl(cluster), now);
+    const findings = await diagnoseCluster(fakeKubectl(cluster), () => now);
     const bad = findings.filter((finding) => finding.level !== 'ok');
     expect(bad).toEqual([expect.objectContaining({ level, check, found: expect.stringContaining(found) })]);
     expect(bad[0]?.fix).not.toBe('');
@@ -260,12 +261,12 @@ describe('diagnoseCluster()', () => {
       pods: [serverPodObject('letterlock-server-0'), pod],
       events: [{ reason: 'ImageNotListed', involvedObject: { uid } }],
     });
-    const findings = await diagnoseCluster(fakeKubectl(cluster), now);
+    const findings = await diagnoseCluster(fakeKubectl(cluster), () => now);
     expect(findings.filter(({ level }) => level !== 'ok')).toEqual([]);
   });
 
   test('asks for no Deployment where the certificate of the webhook is the user’s own', async () => {
-    const findings = await diagnoseCluster(fakeKubectl(withObjects({ deployments: [] })), now);
+    const findings = await diagnoseCluster(fakeKubectl(withObjects({ deployments: [] })), () => now);
     expect(findings.filter(({ level }) => level !== 'ok')).toEqual([]);
   });
 
@@ -274,7 +275,7 @@ describe('diagnoseCluster()', () => {
       pods: [serverPodObject('letterlock-server-0'), unreadyPod],
       events: [{ reason: 'ImageNotListed', involvedObject: { uid: unreadyPod.metadata.uid } }],
     });
-    const findings = await diagnoseCluster(fakeKubectl(cluster), now);
+    const findings = await diagnoseCluster(fakeKubectl(cluster), () => now);
     expect(findings.find(({ check }) => check === 'server images')?.fix).toContain(
       `letterlock quorum images ${serverDigest} --file`,
     );
@@ -282,11 +283,27 @@ describe('diagnoseCluster()', () => {
 
   test('ends where there is no installation', async () => {
     const kubectl = fakeKubectl(withObjects({ statefulsets: [] }));
-    await expect(diagnoseCluster(kubectl, now)).rejects.toMatchObject({ exit: 'gone' });
+    await expect(diagnoseCluster(kubectl, () => now)).rejects.toMatchObject({ exit: 'gone' });
+  });
+
+  test.each([
+    { name: 'before', delay: 0 },
+    { name: 'after', delay: 100 },
+  ])('reports no wrong clock when kubectl is slow and a lease is renewed $name its delay', async ({ delay }) => {
+    let seconds = now;
+    const slowKubectl: Kubectl = (words, input) => {
+      const leases = [leaseAt(seconds + delay)];
+      seconds += 100;
+      return fakeKubectl(withObjects({ leases }))(words, input);
+    };
+
+    const findings = await diagnoseCluster(slowKubectl, () => seconds);
+
+    expect(findings.find(({ check }) => check === 'clocks')?.level).toBe('ok');
   });
 
   test('ends where the cluster does not answer', async () => {
     const kubectl = async () => ({ isOk: false, stdout: '', stderr: 'Unable to connect to the server' });
-    await expect(diagnoseCluster(kubectl, now)).rejects.toMatchObject({ exit: 'unavailable' });
+    await expect(diagnoseCluster(kubectl, () => now)).rejects.toMatchObject({ exit: 'unavailable' });
   });
 });

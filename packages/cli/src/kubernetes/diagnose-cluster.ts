@@ -72,8 +72,12 @@ const caWriter = 'letterlock-webhook-ca';
 const untrustedFix = `see the log of the Deployment ${caWriter}, which writes it, or "helm upgrade" if there is none; with webhook.certificateSecret, write the CA of that yourself`;
 const safeLevels: ReadonlySet<string> = new Set(['baseline', 'restricted']);
 
-/** All findings. @throws CommandError when there is no installation */
-export async function diagnoseCluster(kubectl: Kubectl, nowSeconds: number): Promise<readonly Finding[]> {
+/**
+ * Runs all checks.
+ * @param now - Reads this machine's clock, in seconds since 1970.
+ * @throws CommandError when there is no installation.
+ */
+export async function diagnoseCluster(kubectl: Kubectl, now: () => number): Promise<readonly Finding[]> {
   const installation = await findInstallation(kubectl);
   return [
     checkReplicas(installation),
@@ -83,7 +87,7 @@ export async function diagnoseCluster(kubectl: Kubectl, nowSeconds: number): Pro
     ...(await checkWebhookCa(kubectl, installation)),
     ...(await checkGuards(kubectl)),
     await checkKubelets(kubectl),
-    await checkClocks(kubectl, nowSeconds),
+    await checkClocks(kubectl, now),
     await checkNamespaces(kubectl),
     await checkKeepers(kubectl),
   ];
@@ -216,15 +220,19 @@ async function checkKubelets(kubectl: Kubectl): Promise<Finding> {
   return fail(check, found, 'let your kubelets authenticate as system:nodes');
 }
 
-async function checkClocks(kubectl: Kubectl, nowSeconds: number): Promise<Finding> {
+async function checkClocks(kubectl: Kubectl, now: () => number): Promise<Finding> {
+  // The leases are read at some time between these two readings, so a slow kubectl is not taken for a wrong clock.
+  const before = now();
   const leases = await list<NodeLease>(kubectl, ['leases', '-n', 'kube-node-lease']);
+  const after = now();
   const off = leases.flatMap(({ metadata, spec }) => {
     const renewed = Date.parse(spec?.renewTime ?? '') / 1000;
-    const behind = Math.round(nowSeconds - renewed);
-    return behind > leaseSeconds || behind < -aheadSeconds ? [`${metadata.name} by ${behind} s`] : [];
+    const [behind, ahead] = [Math.round(before - renewed), Math.round(renewed - after)];
+    if (behind > leaseSeconds) return [`${metadata.name} is ${behind} s behind this machine, or unavailable`];
+    return ahead > aheadSeconds ? [`${metadata.name} is ${ahead} s ahead of this machine`] : [];
   });
   if (off.length === 0) return ok('clocks', `${leases.length} nodes agree with this machine`);
-  const found = `behind this machine, or away: ${off.join(', ')}`;
+  const found = off.join('; ');
   return warn('clocks', found, 'synchronise the clocks: certificates live for an hour');
 }
 

@@ -10,7 +10,7 @@ const pods = [serverPodObject(first), serverPodObject(second)];
 
 async function warningsOf(documents: Readonly<Record<string, unknown>>) {
   const cluster = { ...sound, objects: { ...sound.objects, pods }, documents };
-  const findings = await diagnoseCluster(fakeKubectl(cluster), now);
+  const findings = await diagnoseCluster(fakeKubectl(cluster), () => now);
   return findings.filter(({ check }) => check === 'warnings').map(({ level, found }) => ({ level, found }));
 }
 
@@ -50,7 +50,7 @@ describe('kubectl letterlock doctor', () => {
       asked.push(pod);
       return { status: 'ready', warnings: ['audit_sink'] };
     };
-    const findings = await diagnoseCluster(Object.assign(fakeKubectl(cluster), { readForwarded }), now);
+    const findings = await diagnoseCluster(Object.assign(fakeKubectl(cluster), { readForwarded }), () => now);
     expect(findings.filter(({ check }) => check === 'warnings')).toMatchObject([{ level: 'warn' }]);
     expect(asked).toEqual([second]);
   });

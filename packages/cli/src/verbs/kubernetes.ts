@@ -98,7 +98,10 @@ export const checkInstallation = defineVerb({
   options: clusterOptions,
   examples: { 'letterlock kubernetes doctor': 'check the installation of the current cluster' },
   async run(context, { options }) {
-    const findings = await context.progress('Checking', diagnoseCluster(kubectlOf(options), context.now()));
+    const findings = await context.progress(
+      'Checking',
+      diagnoseCluster(kubectlOf(options), () => context.now()),
+    );
     showFindings(context, findings);
   },
 });
