@@ -35,9 +35,6 @@ export function readInputFile(path: string, limitBytes: number, what: string): I
   }
 }
 
-/** The former name of `readInputFile`. */
-export const readRegularFile: typeof readInputFile = (...given) => readInputFile(...given);
-
 interface Source {
   readonly name: string;
   readonly limitBytes: number;
