@@ -1,4 +1,5 @@
 /** `letterlock secret remove`: destroys every version of a secret, or of all secrets in a folder. @module */
+import type { ListedSecret } from '@letterlock/client';
 import { isProblemError } from '@letterlock/protocol';
 import { suggest } from '../advice.ts';
 import { connect, type Connected } from '../connect.ts';
@@ -78,7 +79,7 @@ async function planRemoval(context: Context, connected: Connected, target: Targe
     if (plan === undefined && below !== undefined && below.length > 0) {
       throw usage(`Cannot remove ${path}: it is a folder`, `run: ${suggest(`secret remove ${path} --recursive`)}`);
     }
-    if (below?.some(({ state, hasOlderVersions }) => state !== 'DESTROYED' || hasOlderVersions) === true) {
+    if (below?.some((entry) => !isDestroyed(entry)) === true) {
       context.output.note(`The folder ${path}/ is kept. Add --recursive to remove it too.`);
     }
   }
@@ -98,10 +99,12 @@ async function findVersions(
 ): Promise<readonly Removal[] | undefined> {
   const paths = target.includesSecret ? [target.path] : [];
   const folders = target.includesFolder ? [target.path] : [];
+  let hasEntries = false;
   // The loop also visits the folders that it appends.
   for (const path of folders) {
     for (const entry of (await orAbsent(client.listSecrets({ path, signal }))) ?? []) {
-      (entry.ver === undefined ? folders : paths).push(entry.path);
+      hasEntries = true;
+      if (!isDestroyed(entry)) (entry.ver === undefined ? folders : paths).push(entry.path);
     }
   }
   const found: Removal[] = [];
@@ -111,7 +114,7 @@ async function findVersions(
     const versions = all.filter(({ st }) => st !== 'DESTROYED').map(({ ver }) => ver);
     found.push({ path, versions: versions.toReversed() });
   }
-  return found.length === 0 ? undefined : found.filter(({ versions }) => versions.length > 0);
+  return found.length === 0 && !hasEntries ? undefined : found.filter(({ versions }) => versions.length > 0);
 }
 
 /**
@@ -142,6 +145,10 @@ async function destroyAll(context: Context, { client }: Connected, plan: readonl
     `Cannot remove ${namePaths(denied)}: you do not have the permission destroy there (${progress()})`,
     'ask an admin to add it with "letterlock grant put"',
   );
+}
+
+function isDestroyed({ state, hasOlderVersions }: ListedSecret): boolean {
+  return state === 'DESTROYED' && hasOlderVersions !== true;
 }
 
 /** Returns undefined for a path that does not exist or that the caller may not see. */
