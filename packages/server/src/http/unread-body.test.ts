@@ -1,11 +1,14 @@
 /** Checks that the API and health listeners refuse a request without waiting for a body that they do not need. @module */
-import { connect as connectTcp } from 'node:net';
-import { connect as connectTls } from 'node:tls';
+import { once } from 'node:events';
+import { IncomingMessage } from 'node:http';
+import { connect as connectTcp, Socket } from 'node:net';
+import { connect as connectTls, TLSSocket } from 'node:tls';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { limits } from '@letterlock/protocol';
 import { RawConnection } from '../testing/raw-connection.ts';
 import { startTestServer, type TestServer } from '../testing/test-server.ts';
 import { exchangeRawHttp, unreadBodyCases } from '../testing/unread-body-cases.ts';
+import { Connection } from './connection.ts';
 
 const cases = unreadBodyCases(limits.bodyBytes);
 const post = (path: string, headers: string): string =>
@@ -94,5 +97,20 @@ describe('a refused body that does not end', () => {
     const drip = setInterval(() => connection.send(' '), 20);
     await expect(connection.receive()).rejects.toThrow('ended without an answer');
     clearInterval(drip);
+  });
+});
+
+describe('a connection whose request was refused early', () => {
+  test('does not retain the request after its body has ended', async () => {
+    const socket = new TLSSocket(new Socket());
+    const connection = new Connection(socket);
+    const request = new IncomingMessage(socket);
+    connection.refuseEarly(request);
+    expect(connection.refusedEarly).toBe(request);
+
+    request.resume().push(null);
+    await once(request, 'end');
+    expect(connection.refusedEarly).toBeUndefined();
+    socket.destroy();
   });
 });
