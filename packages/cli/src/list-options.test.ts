@@ -74,6 +74,12 @@ describe('list options', () => {
     expect(await parse(...words)).toMatchObject(expected);
   });
 
+  test.each([',', ' '])('splits a list that starts with a workload at "%s"', async (separator) => {
+    const who = ['spiffe://cluster.local/ns/shop/sa/web', 'spiffe://cluster.local/ns/shop/sa/db', 'alice'];
+
+    expect(await parse('grant', 'delete', '--who', who.join(separator))).toMatchObject({ who });
+  });
+
   test.each(['alice,', ',alice', 'alice,,bob'])('refuses the empty entry in %s', async (list) => {
     await expect(parse('secret', 'write', 'x', '--to', list)).rejects.toThrow('the list has an empty entry');
   });

@@ -16,7 +16,7 @@ type ListContext = Pick<Context, 'knownIdentities'>;
 type IsKnownValue = (text: string, context: ListContext) => boolean;
 
 const isKnownName: IsKnownValue = (text, { knownIdentities }) =>
-  isIdentityId(text) || text.startsWith('spiffe://') || Object.hasOwn(knownIdentities.names(), text);
+  isIdentityId(text) || /^spiffe:\/\/[^,\s]+$/.test(text) || Object.hasOwn(knownIdentities.names(), text);
 const isKnownFile: IsKnownValue = (text) => text === '-' || existsSync(text);
 const isKnownKeyAndFile: IsKnownValue = (text, context) =>
   text.includes('=') && isKnownFile(text.slice(text.indexOf('=') + 1), context);
