@@ -36,6 +36,14 @@ export async function writeForSameReaders(
       const message = `${cannot}: its latest version was written by ${nameAndId(context, writer)}, who is revoked`;
       throw new CommandError('integrity', message, nameReaders, error);
     }
+    if (reason === 'readers_gap') {
+      throw new CommandError(
+        'integrity',
+        (error as Error).message,
+        `check the value of --ver, or ${nameReaders}`,
+        error,
+      );
+    }
     if (reason === 'readers_unsigned' || reason === 'readers_revoked') {
       throw new CommandError('gone', (error as Error).message, nameReaders, error);
     }

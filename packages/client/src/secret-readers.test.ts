@@ -180,6 +180,29 @@ describe('updateSecret()', () => {
     await expect(update(path, client)).rejects.toMatchObject({ reason: 'secret_rollback' });
   });
 
+  test('refuses the readers of a version that is older than one whose readers it has returned', async () => {
+    const path = await writeNew(alice, [mallory]);
+    await write(path, alice, [bob]);
+    const client = server.client(bob);
+    expect(await client.secretReaders(path)).toMatchObject({ ver: 2, readers: [bob.id] });
+    const { envelope } = await sealForMallory(path, alice);
+    forge(() => ({ signed: signedPart(envelope, alice) }));
+
+    await expect(update(path, client)).rejects.toMatchObject({ reason: 'secret_rollback' });
+  });
+
+  test('writes a given version only for the readers of the version directly before it', async () => {
+    const path = await writeNew(alice, [mallory]);
+    await write(path, alice, [bob]);
+    const options = { path, content: 'new', isWriterAllowed: trustAlice };
+    expect(await server.client(bob).updateSecret({ ...options, ver: 3 })).toMatchObject({ ver: 3 });
+    const { envelope } = await sealForMallory(path, alice);
+    forge(() => ({ signed: signedPart(envelope, alice) }));
+
+    const updating = server.client(bob).updateSecret({ ...options, ver: 4 });
+    await expect(updating).rejects.toMatchObject({ reason: 'readers_gap' });
+  });
+
   test('does not bring back a reader whom a concurrent write removed', async () => {
     const path = await writeNew(alice, [bob, mallory]);
     let concurrent: Promise<unknown> | undefined;

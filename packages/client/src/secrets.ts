@@ -124,6 +124,10 @@ export class SecretBook {
     const expiry = expiryAfter(options.expiresInSeconds);
     const attempt = async (): Promise<RewrittenSecret> => {
       const latest = await this.#trustedReaders(options, deadline);
+      // The versions in the gap may have removed a reader: the service can hide them, and another writer can add them.
+      if (ver !== undefined && ver > latest.ver + 1) {
+        throw refuseToCopy('readers_gap', `the latest version is ${latest.ver}, and version ${ver} does not follow it`);
+      }
       const { kept, dropped } = await this.#withoutRevoked(latest.readers, deadline);
       if (kept.length === 0) throw refuseToCopy('readers_revoked', `every reader of version ${latest.ver} is revoked`);
       // Writing exactly the next version makes the service refuse if someone has changed the readers since.
@@ -142,6 +146,7 @@ export class SecretBook {
     if (response.version === undefined) return undefined;
     const found = await verifyReaders(path, response.version);
     checkVersion(found.ver, ver, seen);
+    if (found.isSigned) this.#notice(path, found.ver);
     return found;
   }
 
