@@ -215,6 +215,26 @@ describe('updateSecret()', () => {
   });
 });
 
+describe('a reader whose keyset cannot be used', () => {
+  test.each([
+    { name: "sends another identity's keyset", reason: 'keyset_id', respond: () => ({ keyset: mallory.keyset }) },
+    {
+      name: 'fails',
+      reason: undefined,
+      respond: () => Promise.reject(new LetterlockError('unavailable', {})),
+    },
+  ])('is neither dropped nor replaced when the service $name', async ({ reason, respond }) => {
+    const path = await writeNew(alice, [alice, bob]);
+    intercept('identity', (real: { keyset: string }) => (real.keyset === bob.keyset ? respond() : real));
+    const client = server.client(alice);
+    const expected = reason === undefined ? { code: 'unavailable' } : { reason };
+
+    await expect(update(path, client)).rejects.toMatchObject(expected);
+    await expect(client.shareSecret(path, { with: [alice.id] })).rejects.toMatchObject(expected);
+    expect(await client.secretVersions(path)).toHaveLength(1);
+  });
+});
+
 describe('a revoked reader', () => {
   test('is dropped and reported by shareSecret() and updateSecret(), even if its keyset was cached', async () => {
     const leaver = await createWriter('leaver');
