@@ -25,10 +25,14 @@ function writeNode(name: string, version: string): void {
   write(name, `#!/bin/sh\nif [ "$1" = --version ]; then echo ${version}; else ${says}; fi\n`);
 }
 
-function start(): { readonly status: number | null; readonly stdout: string; readonly stderr: string } {
+function start(words = ['a', 'b c']): {
+  readonly status: number | null;
+  readonly stdout: string;
+  readonly stderr: string;
+} {
   const command = join(folder, 'modules/letterlock/tools/package/bin/letterlock');
   const path = [join(folder, 'own'), '/usr/bin', '/bin'].join(delimiter);
-  return spawnSync(command, ['a', 'b c'], { encoding: 'utf8', env: { PATH: path, NODE_OPTIONS: '--inspect' } });
+  return spawnSync(command, words, { encoding: 'utf8', env: { PATH: path, NODE_OPTIONS: '--inspect' } });
 }
 
 describe('the command of an installed package', () => {
@@ -41,6 +45,14 @@ describe('the command of an installed package', () => {
     writeNode('own/node', 'v25.9.0');
     writeNode(node, 'v26.1.0');
     expect(start().stdout).toMatch(/^v26\.1\.0 none --disable-proto=delete .*\/letterlock\.js a b c\n$/);
+  });
+
+  test('hides the arguments of any command from Node if one names a configuration file', () => {
+    cpSync('packages/cli/bin', join(folder, 'modules/letterlock/packages/cli/bin'), { recursive: true });
+    writeNode('own/node', 'v26.1.0');
+    expect(start(['status', '--experimental-config-file=a']).stdout).toMatch(
+      / \+status \+--experimental-config-file=a\n$/,
+    );
   });
 
   test('says what to install where no Node is new enough', () => {

@@ -61,3 +61,20 @@ test('runs the sources where nothing can tell whether they have changed', () => 
   symlinkSync(process.execPath, join(programs, 'node'));
   expect(says(programs)).toBe('sources');
 });
+
+test('never lets an argument of any command make Node load a configuration file', () => {
+  write('hook.cjs', 'console.log("loaded")', 1);
+  write('node.config.json', '{ "nodeOptions": { "require": ["./hook.cjs"] } }', 1);
+  const program = join(import.meta.dirname, '../bin/letterlock');
+  const { status, stdout, stderr } = spawnSync(
+    program,
+    ['secret', 'read', '--', '--experimental-default-config-file'],
+    {
+      cwd: checkout,
+      encoding: 'utf8',
+      env: { PATH: process.env['PATH'], HOME: checkout },
+    },
+  );
+  expect({ status, stdout }).toEqual({ status: 2, stdout: '' });
+  expect(stderr).toContain('no key is given');
+});
