@@ -14,7 +14,10 @@ describe('Variables', () => {
     PROMPT_COMMAND PAGER LESSOPEN SSH_ASKPASS GIT_SSH_COMMAND GIT_CONFIG_COUNT NODE_OPTIONS npm_config_node_options
     NpM_cOnFiG_script-shell YARN_YARN_PATH yarn_rc_filename PYTHONPATH PYTHONWARNINGS PIP_INDEX_URL PERL5OPT RUBYOPT
     BUNDLE_GEMFILE _JAVA_OPTIONS JDK_JAVA_OPTIONS MAVEN_OPTS DOTNET_STARTUP_HOOKS PHPRC LUA_INIT_5_4 MAKEFLAGS CC GOFLAGS
-    RUSTC_WRAPPER KUBECONFIG LETTERLOCK_KEY`.split(/\s+/),
+    RUSTC_WRAPPER KUBECONFIG LETTERLOCK_KEY NPM_CONFIG_SCRIPT_SHELL PNPM_CONFIG_SCRIPT_SHELL npm_execpath npm_node_execpath
+    npm_package_config_node_gyp_python COMPlus_GCName DOTNET_GCPath PSModulePath ASPNETCORE_hostingStartupAssemblies`.split(
+      /\s+/,
+    ),
   )('refuses %s from an env file', (name) => {
     expect(() => collect(`A=1\n${name}=horse`)).toThrow(
       /^Cannot run: line 2 of team-a\/env gives .* the writer's code$/,
