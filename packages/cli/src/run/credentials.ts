@@ -26,7 +26,7 @@ export async function withholdCredentials(context: Context, caller: Caller): Pro
   if (ofEnvironment.includes('pin-value=')) names.push('LETTERLOCK_KEY');
   const descriptors = sources.flatMap((source) => /(?<=\/(?:dev|proc\/self)\/fd\/)\d+$/.exec(source) ?? []).map(Number);
   // A program could read a redirected key file again. Only the key in use counts, because the input may be the program's.
-  if (/^(?:-|\/dev\/stdin|\/dev\/fd\/0)$|pin-source=[^&]*\/dev\/(?:stdin|fd\/0)(?:&|$)/.test(keyPath ?? ''))
+  if (/(?:^|pin-source=[^&]*)\/(?:dev\/stdin|(?:dev|proc\/self)\/fd\/0)(?:&|$)/.test(unescape(keyPath ?? '')))
     caller.discardInput();
   const isCredential = (name: string): boolean => names.includes(name) || /^LETTERLOCK_(?:.*_)?PIN$/.test(name);
   return {

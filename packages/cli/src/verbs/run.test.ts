@@ -95,10 +95,13 @@ describe('letterlock run', () => {
     );
   });
 
-  test.each(['-', '/dev/stdin'])('gives the program an empty input in place of the key of --key %s', async (key) => {
-    const ran = await runInShell(`"$0" run --secret team-a/db --key ${key} -- cat /dev/stdin < reader.key`);
-    expect(ran).toMatchObject({ status: 0, stdout: '', stderr: '' });
-  });
+  test.each(['-', '/dev/stdin', '/proc/self/fd/0'])(
+    'gives the program an empty input in place of the key of --key %s',
+    async (key) => {
+      const ran = await runInShell(`"$0" run --secret team-a/db --key ${key} -- cat /dev/stdin < reader.key`);
+      expect(ran).toMatchObject({ status: 0, stdout: '', stderr: '' });
+    },
+  );
 
   test('withholds a LETTERLOCK_KEY that has a PIN in it', async () => {
     const { stdout } = await runInShell('"$0" run --secret team-a/db --key reader.key -- env', {
