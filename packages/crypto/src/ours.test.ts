@@ -63,6 +63,7 @@ const instance = publicOf(signingKey('instance'));
 
 /** SHA-256 of every file: a change of stored bytes must be a change of this table, which nobody should make. */
 const hashes: Readonly<Record<string, string>> = {
+  'audit-trails.json': 'uGLpzT5AlMQxrNu7teN6RcNYrj7ho5SFQSeIe_VIu2w',
   'barrier-record.json': 'd5Ifp1FQv2uoWzbicdLVA15eQaRYzsyjX8ZMuBjFMGM',
   'delivery.json': 'VLxh5WbtQmcGLLQuGrmm9RQA-R7MYtznKKpM1IGDseA',
   'envelope.json': '6SiYyd-QlJ0W_Ddg1YsomE2HvVrPhh29W4Fv87dRlB0',
