@@ -152,7 +152,9 @@ describe('letterlock run', () => {
     const words = [...node.slice(1), join(import.meta.dirname, '../main.ts'), ...given, script];
     const { stdout, stderr } = await finish(startProgram(node[0]!, words, people.as('reader')));
     const [path, ...rest] = stdout.split('\n');
-    expect(rest).toEqual(['shop', 'correct horse', 'SigIgn:\t0000000000000000', '']);
+    // None of the signals 1 to 31 is ignored. The C library reserves 32 and 33, and programs under make inherit them ignored.
+    const ignored = expect.stringMatching(/^SigIgn:\t0000000[01][08]0000000$/);
+    expect(rest).toEqual(['shop', 'correct horse', ignored, '']);
     expect(stderr).toContain('no node:ffi');
     await waitUntilGone(dirname(path!));
   });
