@@ -53,6 +53,16 @@ describe('createClusterFeatures()', () => {
     { name: '1.34+', version: { major: '1', minor: '34+' }, knows: false },
     { name: '1.35', version: { major: '1', minor: '35' }, knows: true },
     { name: '1.36+', version: { major: '1', minor: '36+' }, knows: true },
+    {
+      name: '1.36 that emulates 1.34',
+      version: { major: '1', minor: '36', emulationMajor: '1', emulationMinor: '34' },
+      knows: false,
+    },
+    {
+      name: '1.36 that emulates 1.35',
+      version: { major: '1', minor: '36', emulationMajor: '1', emulationMinor: '35' },
+      knows: true,
+    },
     { name: '2.0', version: { major: '2', minor: '0' }, knows: true },
     { name: 'no version', version: {}, knows: true },
     { name: 'a version that it does not say', version: new ApiError(403, 'Forbidden'), knows: true },

@@ -50,8 +50,11 @@ export function createClusterFeatures(o: {
   /** An API server that does not say its version counts as one that knows them: it refuses what it does not know. */
   async function lookAtVersion(): Promise<void> {
     const version = await o.api.ask({ method: 'GET', path: '/version' }).catch(() => undefined);
+    // An API server that emulates an older version has the features of that version, not those of its binary.
+    const isEmulating = memberOf(version, 'emulationMinor') !== undefined;
+    const parts = isEmulating ? ['emulationMajor', 'emulationMinor'] : ['major', 'minor'];
     // Providers write `34+`.
-    const [major, minor] = ['major', 'minor'].map((part) => Number.parseInt(String(memberOf(version, part)), 10));
+    const [major, minor] = parts.map((part) => Number.parseInt(String(memberOf(version, part)), 10));
     const isOlder = major! < fileVariables.major || (major === fileVariables.major && minor! < fileVariables.minor);
     known.hasFileVariables = !isOlder;
   }
