@@ -13,10 +13,10 @@ import {
   writePassword,
 } from './applications.ts';
 
-const budget = (maxUnavailable: number): object => ({
+const budget = (maxUnavailable: number, name = 'careful'): object => ({
   apiVersion: 'policy/v1',
   kind: 'PodDisruptionBudget',
-  metadata: { name: 'careful', namespace: shop },
+  metadata: { name, namespace: shop },
   spec: { maxUnavailable, selector: { matchLabels: { app: 'careful' } } },
 });
 
@@ -69,6 +69,19 @@ export const steps: readonly Step[] = [
       demandOneAway(await leastReadyUntil(world, 'careful', 'third', 180));
       if (runningPods(world, shop, 'careful').some((pod) => before.includes(pod)))
         throw new Error('One is the same pod');
+    },
+  },
+  {
+    title: 'a pod that two budgets select is not evicted, and an event names the cause',
+    seconds: 120,
+    async run(world) {
+      const before = runningPods(world, shop, 'careful').join();
+      world.apply([budget(1, 'second-budget')]);
+      writePassword(world, 'fourth');
+      const messages = `-n ${shop} get events --field-selector reason=RestartNeeded -o jsonpath={.items[*].message}`;
+      const isReported = (): boolean => world.kubectl(messages).includes('more than one PodDisruptionBudget');
+      await world.eventually('no event named the budgets', isReported, 100);
+      if (runningPods(world, shop, 'careful').join() !== before) throw new Error('A pod was replaced');
     },
   },
 ];

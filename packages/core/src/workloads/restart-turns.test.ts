@@ -58,7 +58,7 @@ function podWith(o: Given = {}): Record<string, unknown> {
 let world: WorkloadsWorld;
 let pods: readonly Record<string, unknown>[];
 let said: string[];
-let eviction: 'done' | 'disrupted' | 'forbidden';
+let eviction: 'done' | 'disrupted' | 'overlappingBudgets' | 'forbidden';
 
 /** The informer and a live GET show these pods. */
 function show(...given: readonly Given[]): void {
@@ -203,6 +203,14 @@ describe('restart()', () => {
     expect(said).toEqual([]);
     expect(await doneBy(undefined, { changed: now - 300 })).toBe('Wait');
     expect(said).toEqual([`disrupted ${podName}`]);
+    expect(await doneBy(other)).toBe('Exit');
+  });
+
+  test('reports overlapping budgets at once, and does not restart the pod around them', async () => {
+    eviction = 'overlappingBudgets';
+    show({ hasHook: true }, { uid: other });
+    expect(await doneBy()).toBe('Wait');
+    expect(said).toEqual([`overlappingBudgets ${podName}`]);
     expect(await doneBy(other)).toBe('Exit');
   });
 

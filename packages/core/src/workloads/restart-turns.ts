@@ -26,14 +26,23 @@ export interface NamedPod {
   readonly uid: string;
 }
 
+/**
+ * Why the API server refused an eviction: a PodDisruptionBudget does not allow it now (`disrupted`), several budgets
+ * select the pod (`overlappingBudgets`), or the service lacks the permission (`forbidden`).
+ */
+type EvictionRefusal = 'disrupted' | 'overlappingBudgets' | 'forbidden';
+
 /** What people are told at the pod. */
-export type RestartNews = 'exits' | 'evicted' | 'unready' | 'disrupted' | 'forbidden' | 'once';
+export type RestartNews = 'exits' | 'evicted' | 'unready' | 'once' | EvictionRefusal;
 
 export interface RestartPorts {
   /** As they are known, which may be a moment old. */
   readonly podsIn: (namespace: string) => Iterable<unknown>;
-  /** @param o - `isTrial`: only asks. @returns `disrupted` where a PodDisruptionBudget speaks against it. @throws 'unavailable' */
-  readonly evict: (pod: NamedPod, o: { readonly isTrial: boolean }) => Promise<'done' | 'disrupted' | 'forbidden'>;
+  /**
+   * Evicts the pod. With `isTrial`, it only checks whether the eviction would succeed.
+   * @throws ProblemError with the code `unavailable` if the request should be repeated.
+   */
+  readonly evict: (pod: NamedPod, o: { readonly isTrial: boolean }) => Promise<'done' | EvictionRefusal>;
   readonly tell: (pod: NamedPod, news: RestartNews) => void;
 }
 
@@ -112,7 +121,7 @@ export async function takeTurn(
   const ways = waysToRestart(live.pod).filter((way) => (way === 'exit' ? !hasExited : once === 0));
   const way = await firstWay(ways, () => restarts.evict(named, { isTrial: true }));
   if (way === 'disrupted') return tellLater(way);
-  if (way === 'forbidden') {
+  if (way === 'forbidden' || way === 'overlappingBudgets') {
     restarts.tell(named, once === 0 ? way : 'once');
     return wait(forbiddenSeconds);
   }
@@ -132,7 +141,7 @@ export async function takeTurn(
 async function firstWay(
   ways: readonly RestartWay[],
   tryEviction: () => ReturnType<RestartPorts['evict']>,
-): Promise<RestartWay | 'disrupted' | 'forbidden'> {
+): Promise<RestartWay | EvictionRefusal> {
   for (const way of ways) {
     if (way === 'exit') return way;
     const outcome = await tryEviction();

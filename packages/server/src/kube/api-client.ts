@@ -1,4 +1,5 @@
 /** What the rest of this folder needs of the API server, and what can go wrong. Every call has a deadline; of a refusal only status and reason are kept. @module */
+import { listOf, memberOf } from './kubernetes-object.ts';
 
 export const contentTypes = {
   json: 'application/json',
@@ -51,12 +52,27 @@ export class ApiError extends Error {
   override readonly name = 'ApiError';
   readonly status: number;
   readonly reason: string;
+  /** Whether the response blames a PodDisruptionBudget. An eviction's status alone does not show that. */
+  readonly isAboutDisruptionBudget: boolean;
 
-  constructor(status: number, reason: string) {
+  constructor(status: number, reason: string, isAboutDisruptionBudget = false) {
     super(status === 0 ? `No answer from the API server: ${reason}` : `The API server answered ${status} ${reason}`);
     this.status = status;
     this.reason = reason;
+    this.isAboutDisruptionBudget = isAboutDisruptionBudget;
   }
+}
+
+/**
+ * Builds the error for a response that is not a success. The response's message is not retained.
+ * @source kube-apiserver 1.36, pkg/registry/core/pod/storage/eviction.go
+ */
+export function createResponseError(status: number, body: unknown): ApiError {
+  const isAboutDisruptionBudget =
+    listOf(body, 'details', 'causes').some((cause) => memberOf(cause, 'reason') === 'DisruptionBudget') ||
+    memberOf(body, 'details', 'kind') === 'poddisruptionbudget' ||
+    String(memberOf(body, 'message')).startsWith('This pod has more than one PodDisruptionBudget');
+  return new ApiError(status, reasonOf(body, 'Unknown'), isAboutDisruptionBudget);
 }
 
 /** Whether an error says this status, also across module realms. */

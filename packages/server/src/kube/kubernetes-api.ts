@@ -11,7 +11,7 @@ import {
   type ResponseContext,
 } from '@kubernetes/client-node';
 import { proxyUrlFor } from '@letterlock/protocol';
-import { ApiError, contentTypes, reasonOf, type ApiClient, type ApiRequest } from './api-client.ts';
+import { ApiError, contentTypes, createResponseError, type ApiClient, type ApiRequest } from './api-client.ts';
 
 /** `in-cluster`, or the path of a kubeconfig. */
 export type KubernetesAccess = string;
@@ -95,7 +95,7 @@ export function createApiClient(config: KubeConfig): ApiClient {
       const text = await readText(response);
       const body = parse(text);
       const { httpStatusCode: status } = response;
-      if (status < 200 || status > 299) throw new ApiError(status, reasonOf(body, 'Unknown'));
+      if (status < 200 || status > 299) throw createResponseError(status, body);
       if (body === undefined) throw new ApiError(0, 'AnswerUnreadable');
       return body;
     },
@@ -103,7 +103,7 @@ export function createApiClient(config: KubeConfig): ApiClient {
       const signal = deadlineOf(request);
       const response = await send(request, signal);
       const { httpStatusCode: status } = response;
-      if (status !== 200) throw new ApiError(status, reasonOf(parse(await readText(response)), 'Unknown'));
+      if (status !== 200) throw createResponseError(status, parse(await readText(response)));
       for await (const line of linesOf(response)) {
         const event = parse(line);
         if (event === undefined) throw new ApiError(0, 'AnswerUnreadable');

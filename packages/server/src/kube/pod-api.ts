@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { request } from 'node:https';
 import { join } from 'node:path';
-import { ApiError, contentTypes, reasonOf, type ApiClient } from './api-client.ts';
+import { ApiError, contentTypes, createResponseError, type ApiClient } from './api-client.ts';
 
 const timeoutMilliseconds = 10_000;
 
@@ -43,7 +43,7 @@ export function createPodApi({ host, port, folder }: PodApiOptions): Pick<ApiCli
       } catch (error) {
         throw new ApiError(0, (error as NodeJS.ErrnoException).code ?? 'AnswerUnreadable');
       }
-      if (status < 200 || status > 299) throw new ApiError(status, reasonOf(answered, 'Unknown'));
+      if (status < 200 || status > 299) throw createResponseError(status, answered);
       return answered;
     },
   };

@@ -1,6 +1,6 @@
 import { describe, expect, test } from '@jest/globals';
 import type { RestartNews } from '@letterlock/core';
-import { ApiError, type ApiRequest } from './api-client.ts';
+import { createResponseError, type ApiRequest } from './api-client.ts';
 import { createRestartPorts } from './restarts.ts';
 
 const pod = { namespace: 'shop', name: 'orders-1', uid: 'u' };
@@ -44,14 +44,39 @@ describe('evict()', () => {
   });
 
   test.each([
-    { name: 'a budget', status: 429, is: 'disrupted' },
-    { name: 'a missing right', status: 403, is: 'forbidden' },
-  ])('tells $name', async ({ status, is }) => {
-    expect(await portsWith(new ApiError(status, 'Reason')).ports.evict(pod, { isTrial: true })).toBe(is);
+    {
+      name: 'a budget allows no disruption',
+      status: 429,
+      body: { reason: 'TooManyRequests', details: { causes: [{ reason: 'DisruptionBudget' }] } },
+      outcome: 'disrupted',
+    },
+    {
+      name: 'a budget has too many unconfirmed evictions',
+      status: 403,
+      body: { reason: 'Forbidden', details: { group: 'policy', kind: 'poddisruptionbudget' } },
+      outcome: 'disrupted',
+    },
+    {
+      name: 'two budgets select the pod',
+      status: 500,
+      body: { message: 'This pod has more than one PodDisruptionBudget, which is not supported.' },
+      outcome: 'overlappingBudgets',
+    },
+    {
+      name: 'the service lacks the permission',
+      status: 403,
+      body: { reason: 'Forbidden', details: { kind: 'pods' } },
+      outcome: 'forbidden',
+    },
+  ])('returns $outcome when $name', async ({ status, body, outcome }) => {
+    expect(await portsWith(createResponseError(status, body)).ports.evict(pod, { isTrial: true })).toBe(outcome);
   });
 
-  test('is to be asked for again after every other answer', async () => {
-    const { ports } = portsWith(new ApiError(500, 'InternalError'));
+  test.each([
+    { name: 'API Priority and Fairness rejects the request', status: 429, body: undefined },
+    { name: 'the API server fails', status: 500, body: { reason: 'InternalError' } },
+  ])('throws unavailable, so that the agent retries, when $name', async ({ status, body }) => {
+    const { ports } = portsWith(createResponseError(status, body));
     await expect(ports.evict(pod, { isTrial: false })).rejects.toMatchObject({ code: 'unavailable' });
   });
 });
@@ -62,6 +87,7 @@ test.each<{ readonly news: RestartNews; readonly type: string; readonly reason: 
   { news: 'unready', type: 'Warning', reason: 'RestartWaits' },
   { news: 'disrupted', type: 'Warning', reason: 'RestartWaits' },
   { news: 'forbidden', type: 'Warning', reason: 'RestartNeeded' },
+  { news: 'overlappingBudgets', type: 'Warning', reason: 'RestartNeeded' },
   { news: 'once', type: 'Warning', reason: 'RestartNeeded' },
 ])('tell() says $reason at a pod that is $news', ({ news, type, reason }) => {
   const { ports, events } = portsWith();

@@ -1,7 +1,7 @@
 /** Evicts pods after an update of their secrets, and tells people at the pod what becomes of it. @module */
 import type { NamedPod, RestartNews, RestartPorts } from '@letterlock/core';
 import { ProblemError } from '@letterlock/protocol';
-import { hasStatus, pathOf, type ApiClient } from './api-client.ts';
+import { ApiError, hasStatus, pathOf, type ApiClient } from './api-client.ts';
 import type { EventRecorder, EventText } from './events.ts';
 
 const texts: Readonly<Record<RestartNews, EventText>> = {
@@ -23,6 +23,11 @@ const texts: Readonly<Record<RestartNews, EventText>> = {
   disrupted: {
     reason: 'RestartWaits',
     message: 'The secrets have changed, and a PodDisruptionBudget does not let the pod be evicted: see why',
+  },
+  overlappingBudgets: {
+    reason: 'RestartNeeded',
+    message:
+      'The secrets have changed, but Kubernetes cannot evict a pod that more than one PodDisruptionBudget selects: change their selectors, or run "kubectl rollout restart" for the workload',
   },
   forbidden: {
     reason: 'RestartNeeded',
@@ -68,7 +73,9 @@ async function evict(
     });
     return 'done';
   } catch (error) {
-    if (hasStatus(error, 429)) return 'disrupted';
+    // API Priority and Fairness also responds with 429, and a budget also causes 403 and 500.
+    if (error instanceof ApiError && error.isAboutDisruptionBudget)
+      return error.status === 500 ? 'overlappingBudgets' : 'disrupted';
     if (hasStatus(error, 403)) return 'forbidden';
     throw new ProblemError('unavailable', { reason: 'kubernetes_eviction', cause: error });
   }
