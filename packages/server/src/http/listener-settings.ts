@@ -32,6 +32,12 @@ export const defaultTimeouts: ListenerTimeouts = {
   unreadBytes: 67_108_864,
 };
 
+/**
+ * The timeouts of the webhook listener. The API server reuses an idle connection for 90 seconds. If the webhook closed
+ * it first, a review could be sent just as it closes, and the pod would be refused.
+ */
+export const webhookTimeouts: ListenerTimeouts = { ...defaultTimeouts, idleMilliseconds: 120_000 };
+
 /** Shape: PEM. */
 interface TlsMaterial {
   readonly certificate: string;

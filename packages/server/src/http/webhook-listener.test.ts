@@ -10,7 +10,7 @@ import { certificatePem, createSelfSignedCertificate, generateSigningKey } from 
 import { pino } from 'pino';
 import { RawConnection, type RawAnswer } from '../testing/raw-connection.ts';
 import { exchangeRawHttp, unreadBodyCases } from '../testing/unread-body-cases.ts';
-import { defaultTimeouts, type ListenerTimeouts } from './listener-settings.ts';
+import { webhookTimeouts, type ListenerTimeouts } from './listener-settings.ts';
 import { createWebhookListener, reviewLimitBytes, type AdmissionOutcome } from './webhook-listener.ts';
 
 /** Stands in every request, and may stand in no log line. */
@@ -55,7 +55,7 @@ async function start(timeouts: Partial<ListenerTimeouts> = {}): Promise<Listenin
     key: key.keyObject.export({ format: 'pem', type: 'pkcs8' }),
     world: () => ({ settings, isInitialised: facts.isInitialised, bindingsFor: () => facts.bindings }),
     answered: (outcome) => outcomes.push(outcome),
-    timeouts: { ...defaultTimeouts, ...timeouts },
+    timeouts: { ...webhookTimeouts, ...timeouts },
     log: pino({}, { write: (line) => void logged.push(line) }),
   });
   server.listen(0, '127.0.0.1');
@@ -385,4 +385,10 @@ test('reviews that do not end cannot fill the memory: the first that came is cut
   expect(read(await send(small, { body: JSON.stringify(review(asking)) })).response?.allowed).toBe(true);
   second.close();
   await close(small);
+});
+
+test('keeps an idle connection for longer than the 90 seconds for which the API server reuses it', async () => {
+  const listening = await start();
+  await close(listening);
+  expect(listening.server.keepAliveTimeout).toBeGreaterThan(90_000);
 });

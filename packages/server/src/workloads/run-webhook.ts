@@ -9,7 +9,7 @@ import type { ListenAddress } from '../process/address.ts';
 import { repeat } from '../process/background.ts';
 import { listen } from '../process/listening.ts';
 import type { ServerParts } from '../process/server-parts.ts';
-import { defaultTimeouts } from '../http/listener-settings.ts';
+import { webhookTimeouts } from '../http/listener-settings.ts';
 import { createWebhookListener } from '../http/webhook-listener.ts';
 import type { KubernetesConfig } from '../config/config.ts';
 import type { ApiClient } from '../kube/api-client.ts';
@@ -82,7 +82,7 @@ export function runWebhook(o: WebhookOptions): RunningWebhook {
           bindingsFor: o.bindingsFor,
         }),
         answered: (outcome, seconds) => metrics.admissionAnswered(outcome, seconds),
-        timeouts: defaultTimeouts,
+        timeouts: webhookTimeouts,
         log,
       });
       try {
