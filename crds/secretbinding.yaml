@@ -197,7 +197,7 @@ spec:
                       maxBytes:
                         type: integer
                         format: int64
-                        description: Most bytes of all keys together. 524288 when absent.
+                        description: The maximum size of all keys together, in bytes; 524288 when absent. Values are stored as base64, so at most about 393,000 bytes of values fit.
                         minimum: 1
                         maximum: 524288
                       opens:

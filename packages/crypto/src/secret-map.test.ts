@@ -1,7 +1,8 @@
 import { describe, expect, test } from '@jest/globals';
 import { limits } from '@letterlock/protocol';
 import fc from 'fast-check';
-import { decodeSecretMap, encodeSecretMap } from './secret-map.ts';
+import { encodeContent } from './content.ts';
+import { decodeSecretMap, encodeSecretMap, secretMapType } from './secret-map.ts';
 
 const bytes = (text: string): Uint8Array => Buffer.from(text);
 const refused = expect.objectContaining({ code: 'bad_encoding' });
@@ -47,8 +48,15 @@ describe('encodeSecretMap()', () => {
     expect(() => encodeSecretMap(new Map(entries.map((key) => [key, bytes('a')])))).toThrow('Cannot write a secret');
   });
 
-  test('refuses values that no envelope holds', () => {
-    expect(() => encodeSecretMap(new Map([['a', new Uint8Array(524_288)]]))).toThrow('too long');
+  const encodeValue = (size: number) => encodeSecretMap(new Map([['password', new Uint8Array(size)]]));
+
+  test.each([393_170, 500_000])('refuses a value of %i bytes and states how many bytes fit', (size) => {
+    expect(() => encodeValue(size)).toThrow(`too long at ${size} bytes, and 393169 bytes fit`);
+  });
+
+  test('fills an envelope with a value of the stated size', () => {
+    using map = encodeValue(393_169);
+    expect(encodeContent({ type: secretMapType }, map.expose())).toHaveLength(limits.contentBytes);
   });
 });
 

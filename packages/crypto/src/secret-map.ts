@@ -1,5 +1,6 @@
 /** The content of a binding's secret: a canonical JSON object from key to base64url value, read and written as bytes. Values never become strings. @module */
 import { encodeUtf8, limits, ProblemError } from '@letterlock/protocol';
+import { encodeContent } from './content.ts';
 import { SecretBytes } from './secret-bytes.ts';
 
 /** Media type of such content. */
@@ -26,10 +27,8 @@ export function encodeSecretMap(entries: ReadonlyMap<string, SecretBytes | Uint8
   }
   const values = names.map((name) => exposed(entries.get(name)!));
   const length = names.reduce((sum, name, n) => sum + name.length + 6 + Math.ceil((values[n]!.length * 4) / 3), 1);
-  if (length > limits.contentBytes) {
-    const detail = `Cannot write a secret: its values are too long, ${limits.contentBytes} bytes are the most`;
-    throw new ProblemError('too_large', { reason: 'TooLarge', detail });
-  }
+  const maxLength = limits.contentBytes - encodeContent({ type: secretMapType }, new Uint8Array()).length;
+  if (length > maxLength) throw createTooLargeError(values, length, maxLength);
   const out = new Uint8Array(length);
   let at = 0;
   for (const [n, name] of names.entries()) {
@@ -45,6 +44,17 @@ export function encodeSecretMap(entries: ReadonlyMap<string, SecretBytes | Uint8
   }
   out[at] = close;
   return SecretBytes.take(out);
+}
+
+/** Builds the error with the limit in the writer's terms: bytes of values, without the keys and the encoding. */
+function createTooLargeError(values: readonly Uint8Array[], length: number, maxLength: number): ProblemError {
+  const givenBytes = values.reduce((sum, value) => sum + value.length, 0);
+  const encodedLength = values.reduce((sum, value) => sum + Math.ceil((value.length * 4) / 3), 0);
+  const roomForValues = maxLength - (length - encodedLength);
+  // The encoding of each further value can be rounded up by one character.
+  const maxBytes = Math.floor(((roomForValues - (values.length - 1)) * 3) / 4);
+  const detail = `Cannot write a secret: its values are too long at ${givenBytes} bytes, and ${maxBytes} bytes fit with these keys, because values are stored as base64`;
+  return new ProblemError('too_large', { reason: 'TooLarge', detail });
 }
 
 /** Reads the object; the values are the caller's to dispose of. @throws 'bad_encoding' */
