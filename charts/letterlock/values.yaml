@@ -145,6 +145,9 @@ webhook:
   name: letterlock-injector
   # What happens to pods that ask for injection while no replica answers. `Ignore` starts them without secrets
   failurePolicy: Fail
+  # The port of the server pods on which the API server calls the webhook. Private GKE clusters allow the default. On
+  # EKS Fargate the kubelet uses it, so choose another one, such as 10260
+  port: 10250
   # How long the API server waits for an answer
   timeoutSeconds: 5
   # Namespaces whose pods may be injected, besides the service's own, which never are. Without members: all, the system

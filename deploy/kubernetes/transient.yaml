@@ -428,7 +428,7 @@ spec:
                         type: array
                         x-kubernetes-list-type: set
                       maxBytes:
-                        description: Most bytes of all keys together. 524288 when absent.
+                        description: The maximum size of all keys together, in bytes; 524288 when absent. Values are stored as base64, so at most about 393,000 bytes of values fit.
                         format: int64
                         maximum: 524288
                         minimum: 1
@@ -1325,6 +1325,8 @@ spec:
         runAsUser: 65532
         seccompProfile:
           type: RuntimeDefault
+      nodeSelector:
+        kubernetes.io/os: linux
       containers:
         - name: webhook-ca
           image: letterlock-server:0.1.0
@@ -1391,6 +1393,8 @@ spec:
         runAsUser: 65532
         seccompProfile:
           type: RuntimeDefault
+      nodeSelector:
+        kubernetes.io/os: linux
       topologySpreadConstraints:
         - maxSkew: 1
           topologyKey: kubernetes.io/hostname

@@ -37,6 +37,13 @@ export const steps: readonly Step[] = [
     },
   },
   {
+    title: 'the notes of the upgrade do not ask for initialisation',
+    run(world) {
+      const notes = world.helm(`get notes letterlock ${inside}`);
+      if (notes.includes('letterlock init') || !notes.includes('letterlock status')) throw new Error(notes);
+    },
+  },
+  {
     title: 'meanwhile the others serve: new pods receive, and a writer writes',
     seconds: 240,
     async run(world) {

@@ -9,6 +9,8 @@ export const steps: readonly Step[] = [
   ...installSteps(serviceNamespace, async (world, namespace) => ({
     ...(await valuesOf(world, namespace)),
     restarts: { evict: true },
+    // The other stories use the default port, so this one shows that pods are injected on another.
+    webhook: { port: 10_260 },
   })),
   {
     title: 'three replicas read the first password when they start',

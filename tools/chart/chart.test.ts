@@ -24,6 +24,7 @@ describe('values', () => {
   test.each<readonly [name: string, change: object, message: string]>([
     ['an unknown key', { replica: 1 }, "additional properties 'replica' not allowed"],
     ['an unknown key inside', { etcd: { endpoint: [] } }, "additional properties 'endpoint' not allowed"],
+    ['a webhook port that the API uses', { webhook: { port: 9443 } }, 'webhook.port is 9443'],
     ['a mode that does not exist', { mode: 'ha' }, "/mode': value must be one of"],
     ['an etcd in clear', { ...durable, etcd: { mode: 'external', endpoints: ['http://etcd:2379'] } }, noMatch],
     [
@@ -270,7 +271,7 @@ describe('the chart', () => {
 
   test('puts members of etcd where etcd says, all else where the server is, and Jobs also where a server is already', () => {
     const place = (pool: string) => ({
-      nodeSelector: { pool },
+      nodeSelector: { pool, 'kubernetes.io/os': 'linux' },
       tolerations: [{ key: pool, operator: 'Exists' }],
       priorityClassName: pool,
     });
@@ -292,6 +293,29 @@ describe('the chart', () => {
       ['letterlock-test', place('system'), { nodeAffinity }],
       ['letterlock-clean-up', place('system'), { nodeAffinity }],
     ]);
+  });
+
+  test.each([
+    { name: 'without a node selector', nodeSelector: {} },
+    { name: 'beside the given node selector', nodeSelector: { pool: 'system' } },
+  ])('keeps every pod on Linux nodes $name', ({ nodeSelector }) => {
+    const pods = render({ ...durable, nodeSelector, etcd: { nodeSelector } }).flatMap(
+      ({ kind, spec }) => (kind === 'Pod' ? spec : spec?.template?.spec) ?? [],
+    );
+    expect(pods.map((pod) => pod.nodeSelector)).toEqual(
+      Array.from({ length: 6 }, () => ({ ...nodeSelector, 'kubernetes.io/os': 'linux' })),
+    );
+  });
+
+  test.each([
+    { name: 'the given port', webhook: { port: 10_260 }, port: 10_260 },
+    { name: '10250 when reused values have no port', webhook: { port: null }, port: 10_250 },
+  ])('serves the webhook on $name, in the server, its container and its NetworkPolicy', ({ webhook, port }) => {
+    const values = { ...least, webhook, networkPolicy: { enabled: true } };
+    expect(configurationOf(values)).toMatchObject({ listen: { webhook: `0.0.0.0:${port}` } });
+    const rendered = JSON.stringify(render(values));
+    expect(rendered).toContain(`{"name":"webhook","containerPort":${port}}`);
+    expect(rendered).toContain(`{"port":${port},"protocol":"TCP"}`);
   });
 
   test('gives etcd the quota that the server warns about', () => {

@@ -57,7 +57,7 @@ const everything = {
   logLevel: 'debug',
   affinity: { podAntiAffinity: {} },
   topologySpreadConstraints: [{ maxSkew: 1, topologyKey: 'zone', whenUnsatisfiable: 'DoNotSchedule' }],
-  nodeSelector: { 'kubernetes.io/os': 'linux' },
+  nodeSelector: { 'kubernetes.io/arch': 'amd64' },
   tolerations: [{ key: 'dedicated', operator: 'Exists' }],
   priorityClassName: 'system-cluster-critical',
   podLabels: { team: 'a' },

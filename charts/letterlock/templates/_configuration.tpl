@@ -18,7 +18,7 @@ store:
 listen:
   direct: 0.0.0.0:8443
   grpc: 0.0.0.0:9443
-  webhook: 0.0.0.0:10250
+  webhook: 0.0.0.0:{{ include "letterlock.webhookPort" . }}
   health: 0.0.0.0:9090
 publicOrigins:
   - https://{{ $host }}:8443

@@ -182,15 +182,20 @@ karpenter.sh/do-not-disrupt: "true"
 {{- end }}
 {{- end }}
 
-{{/* Where pods run. Takes what has these four members. */}}
+{{/* The webhook's port. "helm upgrade --reuse-values" leaves out values that the installed chart did not have. */}}
+{{- define "letterlock.webhookPort" -}}
+{{- $port := int (default 10250 .Values.webhook.port) -}}
+{{- if has $port (list 8443 9443 9090) }}{{ fail (printf "webhook.port is %d, which the server already uses; choose another port, such as 10260" $port) }}{{ end -}}
+{{- $port -}}
+{{- end }}
+
+{{/* Where pods run. Takes what has these four members. The images are for Linux, so Windows nodes are excluded. */}}
 {{- define "letterlock.placement" -}}
 {{- with .priorityClassName }}
 priorityClassName: {{ . }}
 {{- end }}
-{{- with .nodeSelector }}
 nodeSelector:
-  {{- toYaml . | nindent 2 }}
-{{- end }}
+  {{- merge dict (default dict .nodeSelector) (dict "kubernetes.io/os" "linux") | toYaml | nindent 2 }}
 {{- with .tolerations }}
 tolerations:
   {{- toYaml . | nindent 2 }}

@@ -22,7 +22,7 @@ spec:
     - ports:
         - {port: 8443, protocol: TCP}
         - {port: 9443, protocol: TCP}
-        - {port: 10250, protocol: TCP}
+        - {port: {{ include "letterlock.webhookPort" . }}, protocol: TCP}
     # Metrics: from inside the cluster.
     - from:
         - namespaceSelector: {}

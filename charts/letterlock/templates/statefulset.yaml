@@ -78,7 +78,7 @@ spec:
             - name: grpc
               containerPort: 9443
             - name: webhook
-              containerPort: 10250
+              containerPort: {{ include "letterlock.webhookPort" . }}
             - name: health
               containerPort: 9090
           livenessProbe:

@@ -98,6 +98,7 @@
 #+ /spec/template/metadata/labels/team: "a"
 #+ /spec/template/metadata/annotations/letterlock.dev/configuration: "050b62a899007f842a3a0f6b24641baf453153af35770db2360cc218a9b36d9a"
 #+ /spec/template/metadata/annotations/example.com/scrape: "true"
+#+ /spec/template/spec/nodeSelector/kubernetes.io/arch: "amd64"
 #- /spec/template/spec/tolerations: {"effect":"NoExecute","key":"node.kubernetes.io/not-ready","operator":"Exists","tolerationSeconds":30}
 #- /spec/template/spec/tolerations: {"effect":"NoExecute","key":"node.kubernetes.io/unreachable","operator":"Exists","tolerationSeconds":30}
 #+ /spec/template/spec/tolerations: {"key":"dedicated","operator":"Exists"}
@@ -117,7 +118,6 @@
 #+ /spec/template/spec/volumes/audit: {"emptyDir":{},"name":"audit"}
 #+ /spec/template/spec/imagePullSecrets: [{"name":"pull"}]
 #+ /spec/template/spec/priorityClassName: "system-cluster-critical"
-#+ /spec/template/spec/nodeSelector: {"kubernetes.io/os":"linux"}
 #+ /spec/template/spec/affinity: {"podAntiAffinity":{}}
 --- # admissionregistration.k8s.io/v1 MutatingWebhookConfiguration /letterlock-injector
 # everything:
@@ -211,6 +211,7 @@ spec:
   serviceAccountName: letterlock-test
   enableServiceLinks: false
   securityContext: { fsGroup: 65532, runAsGroup: 65532, runAsNonRoot: true, runAsUser: 65532, seccompProfile: { type: RuntimeDefault } }
+  nodeSelector: { kubernetes.io/os: linux }
   containers:
     - name: test
       image: letterlock-server:0.1.0
@@ -226,12 +227,12 @@ spec:
       volumeMounts: [ { name: test, mountPath: /test, readOnly: true } ]
   volumes: [ { name: test, configMap: { name: letterlock-test } } ]
 # everything:
+#+ /spec/nodeSelector/kubernetes.io/arch: "amd64"
 #+ /spec/containers/test/image: "registry.example/team/letterlock-server@sha256:aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa"
 #+ /spec/containers/test/imagePullPolicy: "Always"
 #+ /spec/containers/test/env/TEST_TRUST_DOMAIN/value: "prod.example"
 #+ /spec/imagePullSecrets: [{"name":"pull"}]
 #+ /spec/priorityClassName: "system-cluster-critical"
-#+ /spec/nodeSelector: {"kubernetes.io/os":"linux"}
 #+ /spec/tolerations: [{"key":"dedicated","operator":"Exists"}]
 --- # batch/v1 Job letterlock-system/letterlock-clean-up
 # transient:
@@ -247,6 +248,7 @@ spec:
       automountServiceAccountToken: true
       enableServiceLinks: false
       securityContext: { fsGroup: 65532, runAsGroup: 65532, runAsNonRoot: true, runAsUser: 65532, seccompProfile: { type: RuntimeDefault } }
+      nodeSelector: { kubernetes.io/os: linux }
       containers:
         - name: clean-up
           image: letterlock-server:0.1.0
@@ -259,13 +261,13 @@ spec:
 #+ /spec/template/spec/containers/clean-up/args: "letterlock-etcd-client-tls"
 #+ /spec/template/spec/containers/clean-up/args: "letterlock-etcd-member-tls"
 # everything:
+#+ /spec/template/spec/nodeSelector/kubernetes.io/arch: "amd64"
 #+ /spec/template/spec/containers/clean-up/image: "registry.example/team/letterlock-server@sha256:aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa"
 #+ /spec/template/spec/containers/clean-up/imagePullPolicy: "Always"
 #- /spec/template/spec/containers/clean-up/args: "letterlock-etcd-client-tls"
 #- /spec/template/spec/containers/clean-up/args: "letterlock-etcd-member-tls"
 #+ /spec/template/spec/imagePullSecrets: [{"name":"pull"}]
 #+ /spec/template/spec/priorityClassName: "system-cluster-critical"
-#+ /spec/template/spec/nodeSelector: {"kubernetes.io/os":"linux"}
 #+ /spec/template/spec/tolerations: [{"key":"dedicated","operator":"Exists"}]
 --- # networking.k8s.io/v1 NetworkPolicy letterlock-system/letterlock-etcd
 # durable:
@@ -340,6 +342,7 @@ spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
       securityContext: { fsGroup: 65532, runAsGroup: 65532, runAsNonRoot: true, runAsUser: 65532, seccompProfile: { type: RuntimeDefault } }
+      nodeSelector: { kubernetes.io/os: linux }
       topologySpreadConstraints: [ { maxSkew: 1, topologyKey: kubernetes.io/hostname, whenUnsatisfiable: ScheduleAnyway, labelSelector: { matchLabels: { <<: letterlock.selector, app.kubernetes.io/component: etcd } } } ]
       containers:
         - name: etcd
@@ -382,21 +385,22 @@ spec:
             items: [ { key: ca.crt, path: ca.crt }, { key: peer-ca.crt, path: peer-ca.crt }, { key: tls.crt, path: tls.crt }, { key: tls.key, path: tls.key } ]
   volumeClaimTemplates: [ { apiVersion: v1, kind: PersistentVolumeClaim, metadata: { name: data }, spec: { accessModes: [ ReadWriteOnce ], resources: { requests: { storage: 4Gi } } } } ]
 # everything: none
---- # batch/v1 Job letterlock-system/letterlock-etcd-certificates-bb91cfd5
+--- # batch/v1 Job letterlock-system/letterlock-etcd-certificates-163da0f8
 # durable:
 metadata: { labels: { <<: letterlock.labels } }
 spec:
   backoffLimit: 20
   manualSelector: true
-  selector: { matchLabels: { letterlock.dev/job: letterlock-etcd-certificates-bb91cfd5 } }
+  selector: { matchLabels: { letterlock.dev/job: letterlock-etcd-certificates-163da0f8 } }
   template:
-    metadata: { labels: { <<: letterlock.selector, app.kubernetes.io/component: etcd-certificates, letterlock.dev/job: letterlock-etcd-certificates-bb91cfd5 } }
+    metadata: { labels: { <<: letterlock.selector, app.kubernetes.io/component: etcd-certificates, letterlock.dev/job: letterlock-etcd-certificates-163da0f8 } }
     spec:
       restartPolicy: OnFailure
       serviceAccountName: letterlock-etcd-certificates
       automountServiceAccountToken: true
       enableServiceLinks: false
       securityContext: { fsGroup: 65532, runAsGroup: 65532, runAsNonRoot: true, runAsUser: 65532, seccompProfile: { type: RuntimeDefault } }
+      nodeSelector: { kubernetes.io/os: linux }
       containers:
         - name: certificates
           image: letterlock-server:0.1.0

@@ -148,7 +148,11 @@ async function tryWebhook(kubectl: Kubectl, entries: NonNullable<WebhookConfigur
   const isUntrusted = stderr.includes('x509: ') || entries.some(({ clientConfig }) => !clientConfig?.caBundle);
   return isUntrusted
     ? fail(check, 'the API server does not trust it: its caBundle is missing, or of another CA', untrustedFix)
-    : fail(check, 'the API server cannot reach it', 'allow the control plane to reach port 10250 of the server pods');
+    : fail(
+        check,
+        'the API server cannot reach it',
+        'allow the control plane to reach the server pods on webhook.port, 10250 by default',
+      );
 }
 
 /** What the chart warned about when it was installed: its notes are gone by now. */
