@@ -17,20 +17,22 @@ export function placeChart(world: World): void {
     const place = join(world.folder, folder);
     if (!existsSync(place)) symlinkSync(join(root, folder), place, 'dir');
   }
-  annotateDefinitions(world, `${ownerAnnotation}=${pagesNamespace}`);
+  // Definitions that were installed without Helm lack all three marks of a release.
+  changeDefinitions(world, 'annotate', `${ownerAnnotation}=${pagesNamespace}`, 'meta.helm.sh/release-name=letterlock');
+  changeDefinitions(world, 'label', 'app.kubernetes.io/managed-by=Helm');
 }
 
 /** Takes back what `placeChart` wrote: Helm would not write over it when the next story installs. */
 export function releaseDefinitions(world: World): void {
-  annotateDefinitions(world, `${ownerAnnotation}-`);
+  changeDefinitions(world, 'annotate', `${ownerAnnotation}-`);
 }
 
-function annotateDefinitions(world: World, change: string): void {
+function changeDefinitions(world: World, command: 'annotate' | 'label', ...changes: readonly string[]): void {
   const found = world
     .kubectl('get crd -o name')
     .split('\n')
     .filter((name) => name.endsWith('.letterlock.dev'));
-  if (found.length > 0) world.kubectl(['annotate', '--overwrite', ...found, change]);
+  if (found.length > 0) world.kubectl([command, '--overwrite', ...found, ...changes]);
 }
 
 /** What a reader sets before the first command, as the pages say. */
