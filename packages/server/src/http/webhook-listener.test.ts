@@ -387,8 +387,6 @@ test('reviews that do not end cannot fill the memory: the first that came is cut
   await close(small);
 });
 
-test('keeps an idle connection for longer than the 90 seconds for which the API server reuses it', async () => {
-  const listening = await start();
-  await close(listening);
+test('keeps an idle connection for longer than the 90 seconds for which the API server reuses it', () => {
   expect(listening.server.keepAliveTimeout).toBeGreaterThan(90_000);
 });
