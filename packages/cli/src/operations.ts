@@ -23,7 +23,7 @@ export async function operate<N extends RunningOperation>(
   context.output.result(result, rows);
 }
 
-/** What a command prints for one operation. */
+/** The output of a command for one operation. */
 export interface OperationReport {
   readonly result: Result;
   readonly rows: readonly Row[];

@@ -28,7 +28,7 @@ export interface ListedIdentities {
   label(id: string): string;
 }
 
-/** Asks the service about the identities in a list. If it cannot say which are revoked, the user is told so. */
+/** Asks the service about the identities in a list. If it cannot say which are revoked, the command reports that. */
 export async function describeIdentities(
   context: Pick<Context, 'knownIdentities' | 'output' | 'signal'>,
   client: RevocationSource,

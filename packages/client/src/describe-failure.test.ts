@@ -83,7 +83,7 @@ describe('a connection error', () => {
     await expectFailure(options, 'connect_failed', /through the proxy .*only TLS 1\.2/);
   });
 
-  test('does not mention a gateway when the service has another key than the pinned one', async () => {
+  test('does not mention a gateway when the service has a different key from the pinned one', async () => {
     const client = server.client(server.admin, { trust: { pinned: 'A'.repeat(43) } });
     await expect(client.grants()).rejects.toMatchObject({
       name: 'TrustError',

@@ -251,7 +251,7 @@ describe('a revoked reader', () => {
     await expect(client.shareSecret(shared, { with: [leaver.id] })).rejects.toMatchObject({ code: 'not_found' });
   });
 
-  test('is told apart from an unknown identity by revokedIdentities(), among more ids than one request takes', async () => {
+  test('is distinguished from an unknown identity by revokedIdentities(), among more ids than one request takes', async () => {
     const leaver = await createWriter('leaver');
     await revoke(leaver);
     const unknown = Array.from({ length: 450 }, (_, index) => hash43(String(index)));

@@ -5,7 +5,7 @@ import { usage } from '../exit-status.ts';
 const pollMilliseconds = 10;
 const stopSignals = ['SIGINT', 'SIGTERM', 'SIGQUIT'] as const;
 
-/** What this process has read from standard input, which can be read only once. */
+/** The bytes that this process has read from standard input, which can be read only once. */
 let standardInputUse: string | undefined;
 
 /** Returns the inherited file descriptor that a path names: 0 for `-` and `/dev/stdin`, 63 for `/dev/fd/63`. */

@@ -125,7 +125,7 @@ export const deleteGrant = defineVerb({
       ] as const;
       const args = { who, path };
       const report = await sendOperation(context, connected, { does: 'Deleting', name: 'grant.delete', args, rows });
-      // An admin who mistypes a path would otherwise believe that the permission is gone.
+      // An admin who mistypes a path would otherwise assume that the permission is gone.
       const subject = `grant of ${nameAndId(context, who)} on ${shownName(path)}`;
       if (paths === undefined) context.output.warn(`Could not check whether there was a ${subject}.`);
       else if (!paths.includes(path)) {
