@@ -41,7 +41,10 @@ test('a defect is answered with the id of its one line in the log, counted, and 
   store.damages = () => false;
   const { code, instance, detail } = JSON.parse(body) as ProblemDocument;
   expect({ status, code, detail }).toEqual({ status: 500, code: 'internal', detail: undefined });
-  const lines = server.logged.filter((line) => line.includes('a defect')).map((line) => JSON.parse(line) as object);
+  // The periodic poll for other replicas' changes can meet the same defect, and logs its own line.
+  const lines = server.logged
+    .filter((line) => line.includes('a defect') && !line.includes('what other replicas have changed'))
+    .map((line) => JSON.parse(line) as object);
   expect(lines).toEqual([expect.objectContaining({ level: 'error', requestId: instance!.slice('urn:uuid:'.length) })]);
   const metrics = await (await fetch(`${server.healthOrigin}/metrics`)).text();
   expect(metrics).toContain('letterlock_http_requests_total{route="identity",status="500"} 1');
