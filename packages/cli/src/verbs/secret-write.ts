@@ -44,12 +44,13 @@ type Chosen = OptionValues<typeof options>;
 
 export const verb = defineVerb({
   description:
-    'The secret is encrypted here, once for each reader, and the service cannot read it. A reader also needs a grant with ' +
-    'the verb read; a writer who is no reader cannot read it back. A new version does not inherit the readers of the last ' +
-    'one unless you give --same-readers; a warning names the readers who lose access. With --binding it is encrypted for the pods of a ' +
-    'SecretBinding, and the service holds the key: whoever takes it over can read it, and so can as many admins as unseal, ' +
-    'with a copy of its store. Where keepers or readers hold the key, it is encrypted to them alone: those of --to, of your last ' +
-    'write, or of the binding as kubectl shows it to you. A writer that the binding lists needs no grant. What the binding opens once has no versions.',
+    'The secret is encrypted on this machine, once for each reader, so the service cannot read it. Each reader also needs a ' +
+    'grant with the verb read. You can read the secret back only if you are one of its readers. A new version does not ' +
+    'inherit the readers of the previous one unless you give --same-readers, and a warning names the readers who lose access.\n\n' +
+    'With --binding, the secret is encrypted for the pods of a SecretBinding, and the service holds the key. A compromised ' +
+    'service can read it, and so can a quorum of admins with a copy of the store. If keepers or readers hold the key instead, ' +
+    'the secret is encrypted only to them. They are taken from --to, from your previous write, or from the binding as kubectl ' +
+    'shows it to you. A writer that the binding lists needs no grant. A secret that opens once has no versions.',
   arguments: { '<path>': 'path that your grant covers with the verb write, such as team-a/db/password' },
   options,
   examples: {
