@@ -66,7 +66,8 @@ const serverFolders: Readonly<Record<string, Layer>> = {
   etcd: { modules: [...quiet, 'etcd3', 'cockatiel'], types: ['pino'] },
 };
 
-const cliModules = [protocol, crypto, client, ...allOfNode, 'commander', 'yaml'];
+const cliModules = [protocol, crypto, client, '@letterlock/keeper', ...allOfNode, 'commander', 'yaml'];
+const keeperModules = [protocol, crypto, client, `${core}/injection`, `${core}/binding`, ...allOfNode];
 
 /** What ships with no program. */
 const tests = ['**/*.d.ts', '**/*.test.ts', '**/testing/**', 'packages/{core,server}/src/testing.ts'];
@@ -169,7 +170,7 @@ export default defineConfig({
   },
   overrides: [
     restrictImports('**', [noForge], []),
-    ...['protocol', 'crypto', 'core', 'server', 'client', 'agent', 'cli'].map((name) =>
+    ...['protocol', 'crypto', 'core', 'server', 'client', 'agent', 'keeper', 'cli'].map((name) =>
       restrictImports(
         `packages/${name}/**`,
         [noForge, { group: [`@letterlock/${name}`], message: 'It is this package itself.' }],
@@ -191,6 +192,7 @@ export default defineConfig({
       modules: [protocol, crypto, ...allOfNode, '@letterlock/server/*'],
     }),
     restrictLayer('packages/agent/src/**', { modules: [protocol, crypto, client, ...allOfNode] }),
+    restrictLayer('packages/keeper/src/**', { modules: keeperModules }),
     restrictLayer('packages/cli/src/**', { modules: cliModules }),
     restrictLayer('packages/cli/src/verbs/{server,dev}.ts', { modules: [...cliModules, '@letterlock/server/*'] }),
     restrictLayer('packages/cli/src/pkcs12*.ts', { modules: [...cliModules, 'node-forge'] }),

@@ -3,6 +3,7 @@
  * @module
  */
 import type { UnknownAddress } from '@letterlock/client';
+import type { KeeperError } from '@letterlock/keeper';
 import { isProblemError, problems, type ProblemCode, type ProblemError } from '@letterlock/protocol';
 import { suggest } from './advice.ts';
 import { escapeForTerminal } from './escape-for-terminal.ts';
@@ -107,8 +108,14 @@ export interface Ending {
 /** Of an error: `path` of a failed system call, and what a TrustError compares. */
 type ErrorFacts = Partial<Record<'name' | 'message' | 'code' | 'path' | 'expected' | 'actual', string>>;
 
+/** Compares the name, so that commands which keep nothing do not load the keeper's package. */
+function isKeeperError(error: unknown): error is KeeperError {
+  return error instanceof Error && error.name === 'KeeperError';
+}
+
 export function endingOf(error: unknown): Ending {
   if (error instanceof CommandError) return ending(exitStatus[error.exit], error.message, error.next);
+  if (isKeeperError(error)) return ending(exitStatus[error.kind], error.message, error.next);
   if (isProblemError(error)) {
     return ending(problems[error.code].exit, problemMessage(error), nextOf(error));
   }

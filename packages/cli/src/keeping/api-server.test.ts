@@ -3,8 +3,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { startGateway } from '@letterlock/client/testing/gateway';
-import { FakeApiServer } from '../testing/fake-api-server.ts';
-import { apiByKubectl, apiOfPod, isInPod, type ReadApi } from './api-server.ts';
+import type { ReadApi } from '@letterlock/keeper';
+import { FakeApiServer } from '@letterlock/keeper/testing';
+import { apiByKubectl, apiOfPod, isInPod } from './api-server.ts';
 
 const pod = { metadata: { namespace: 'shop', name: 'orders-1' } };
 const path = '/api/v1/namespaces/shop/pods/orders-1';
@@ -66,7 +67,7 @@ describe.each([
   test('says that it may not', async () => {
     cluster.isDenying = true;
     const read = await make();
-    await expect(read(path)).rejects.toMatchObject({ exit: 'denied' });
+    await expect(read(path)).rejects.toMatchObject({ kind: 'denied' });
   });
 });
 
@@ -78,7 +79,7 @@ test('an API server of another authority is not believed', async () => {
   })();
   const other = await new FakeApiServer().serve(folder);
   ends.push(other.close);
-  await expect(apiOfPod(environment, folder)(path)).rejects.toMatchObject({ exit: 'unavailable' });
+  await expect(apiOfPod(environment, folder)(path)).rejects.toMatchObject({ kind: 'unavailable' });
 });
 
 test.each([

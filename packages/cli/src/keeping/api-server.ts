@@ -3,12 +3,9 @@ import { existsSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { Agent, request, type RequestOptions } from 'node:https';
 import { join } from 'node:path';
-import { CommandError } from '../exit-status.ts';
+import { KeeperError, type ReadApi } from '@letterlock/keeper';
 import { notRead, type ClusterChoice, type Kubectl } from '../kubernetes/kubectl.ts';
 import type { Environment } from '../settings.ts';
-
-/** Reads one path; undefined where nothing is there. @throws CommandError 'denied', 'unavailable' */
-export type ReadApi = (path: string) => Promise<string | undefined>;
 
 /** @source https://kubernetes.io/docs/tasks/run-application/access-api-from-pod/#directly-accessing-the-rest-api */
 const mountedFolder = '/var/run/secrets/kubernetes.io/serviceaccount';
@@ -28,7 +25,8 @@ export function apiByKubectl(kubectl: Kubectl): ReadApi {
     const { isOk, stdout, stderr } = await kubectl(['get', '--raw', path]);
     if (isOk) return stdout;
     if (/\((?:NotFound|BadRequest)\)/.test(stderr)) return undefined;
-    throw notRead(`${path} of the cluster`, stderr);
+    const { exit, message, next } = notRead(`${path} of the cluster`, stderr);
+    throw new KeeperError(exit === 'denied' ? exit : 'unavailable', message, next);
   };
 }
 
@@ -45,7 +43,7 @@ export function apiOfPod(environment: Environment, folder = mountedFolder): Read
     if (status === 200) return body;
     if (nothingThere.includes(status)) return undefined;
     if (status !== 401 && status !== 403) throw unreachable(`it answered ${status}`);
-    throw new CommandError(
+    throw new KeeperError(
       'denied',
       `Cannot read ${path} of the cluster: this ServiceAccount may not`,
       'apply what "letterlock keeper manifest" prints',
@@ -87,6 +85,6 @@ function get(
   });
 }
 
-function unreachable(why: string): CommandError {
-  return new CommandError('unavailable', `Cannot ask the cluster: ${why}`, 'check its API server');
+function unreachable(why: string): KeeperError {
+  return new KeeperError('unavailable', `Cannot ask the cluster: ${why}`, 'check its API server');
 }

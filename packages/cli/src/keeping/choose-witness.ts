@@ -1,12 +1,11 @@
 /** The cluster as witness for a keeper, with the images of the agent that its owner names or the installed chart lists. @module */
+import { ClusterWitness, looseOf } from '@letterlock/keeper';
 import { parse } from 'yaml';
 import type { Context } from '../context.ts';
 import { usage } from '../exit-status.ts';
 import { kubectlOf, read, unlessDenied, type ClusterChoice, type Kubectl } from '../kubernetes/kubectl.ts';
 import { findInstallation, serverName } from '../kubernetes/objects.ts';
 import { apiByKubectl, apiOfPod, isInPod } from './api-server.ts';
-import { looseOf } from './check-agent.ts';
-import { ClusterWitness } from './cluster-witness.ts';
 
 export interface WitnessChoice extends ClusterChoice {
   readonly withoutTemplate?: boolean | undefined;

@@ -1,6 +1,6 @@
 import { describe, expect, test } from '@jest/globals';
 import type { KeyRequest } from '@letterlock/client';
-import type { Witness } from './cluster-witness.ts';
+import type { Witness } from '@letterlock/keeper';
 import { podToWriteTo } from './keep-bindings.ts';
 
 const place = { namespace: 'shop', binding: 'jobs', secret: 'token' };

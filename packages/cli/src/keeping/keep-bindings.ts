@@ -1,15 +1,13 @@
 /** Who stays: a keeper of bindings, until it is told to end, and the writer of what opens once, until there is a pod to write it to. @module */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { BindingPlace, Keyset } from '@letterlock/client';
+import { BindingKeeper, listOf, looseOf, type KeeperEvent, type Witness } from '@letterlock/keeper';
 import { isProblemError } from '@letterlock/protocol';
 import { sentenceOf } from '../after-success.ts';
 import { registerByBinding } from '../bindings.ts';
 import type { Connected } from '../connect.ts';
 import type { Context } from '../context.ts';
 import { formatTime } from '../time-text.ts';
-import { BindingKeeper, type KeeperEvent } from './binding-keeper.ts';
-import { listOf, looseOf } from './check-agent.ts';
-import type { Witness } from './cluster-witness.ts';
 
 const lookMilliseconds = 300;
 const longestPauseMilliseconds = 5000;

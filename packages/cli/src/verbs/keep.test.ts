@@ -9,7 +9,7 @@ import { agentImageDigest, podOf } from '@letterlock/core/testing';
 import { agentStartupCommand } from '@letterlock/protocol';
 import { writeKeyFile } from '../files/key-file.ts';
 import { installedDigests } from '../keeping/choose-witness.ts';
-import { FakeApiServer, replicaSet } from '../testing/fake-api-server.ts';
+import { FakeApiServer, replicaSet } from '@letterlock/keeper/testing';
 import { fakeKubectl, soundCluster } from '../testing/fake-cluster.ts';
 import { makeHome, runCli, startCli, words, type Home } from '../testing/run-cli.ts';
 

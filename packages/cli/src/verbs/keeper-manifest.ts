@@ -10,7 +10,7 @@ import { parseBindingName } from '../bindings.ts';
 import { expectedFingerprint } from '../connect.ts';
 import { usage } from '../exit-status.ts';
 import { checkDigests, installedDigests, templateOption } from '../keeping/choose-witness.ts';
-import { templateRights } from '../keeping/cluster-witness.ts';
+import { templateRights } from '@letterlock/keeper';
 import { clusterOptions, kubectlOf } from '../kubernetes/kubectl.ts';
 import { findInstallation } from '../kubernetes/objects.ts';
 import { isCardUri } from '../pkcs11/pkcs11-uri.ts';

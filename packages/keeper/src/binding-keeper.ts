@@ -11,10 +11,10 @@ import {
   type LetterlockClient,
 } from '@letterlock/client';
 import { isProblemError } from '@letterlock/protocol';
-import { CommandError } from '../exit-status.ts';
-import type { Loose } from './check-agent.ts';
-import type { Witness } from './cluster-witness.ts';
-import { isKeptBy, isWriterListed, type Refusal } from './judge-pod.ts';
+import { KeeperError } from './keeper-error.ts';
+import type { Loose } from './verification/check-agent.ts';
+import type { Witness } from './verification/cluster-witness.ts';
+import { isKeptBy, isWriterListed, type Refusal } from './verification/judge-pod.ts';
 
 export type KeeperEvent = { readonly request: KeyRequest } & (
   { readonly passed: readonly { readonly name: string; readonly ver: number }[] } | { readonly refused: Refusal }
@@ -54,7 +54,7 @@ export class BindingKeeper implements Disposable {
     this.#o = options;
   }
 
-  /** One look. @throws when the service or the cluster cannot be asked, CommandError 'denied' if the binding does not list this keeper */
+  /** One look. @throws when the service or the cluster cannot be asked, KeeperError 'denied' if the binding does not list this keeper */
   async look(): Promise<void> {
     const { client, place, witness, milliseconds, signal } = this.#o;
     const all = await client.keyRequests(place, { signal });
@@ -182,8 +182,8 @@ function refusalOf(secret: string, error: unknown): Refusal {
   return { reason: 'not_opened', says: `${secret} cannot be opened: ${error.message}` };
 }
 
-function notListed({ namespace, binding }: BindingPlace, id: string): CommandError {
-  return new CommandError(
+function notListed({ namespace, binding }: BindingPlace, id: string): KeeperError {
+  return new KeeperError(
     'denied',
     `Cannot keep ${namespace}/${binding}: it does not list this key`,
     `its spec.keepers must have {name: …, thumbprint: ${id}}`,

@@ -1,17 +1,17 @@
 /** The cluster as a keeper's witness: what a binding demands, and whose key a request is for. @module */
 import type { BindingPlace, KeyRequest } from '@letterlock/client';
 import { agentContainerName, kubernetesGroup } from '@letterlock/protocol';
-import { CommandError } from '../exit-status.ts';
-import type { ReadApi } from './api-server.ts';
+import { KeeperError } from '../keeper-error.ts';
+import type { ReadApi } from '../read-api.ts';
 import { listOf, looseOf, type Loose } from './check-agent.ts';
 import { changeOfPod } from './compare-pod.ts';
 import { agentOf, isKeyLogged, judgePod, type Refusal } from './judge-pod.ts';
 
 /** Whom a keeper believes about pods. */
 export interface Witness {
-  /** The SecretBinding as it is now; undefined where there is none. @throws CommandError */
+  /** The SecretBinding as it is now; undefined where there is none. @throws KeeperError */
   binding(place: BindingPlace): Promise<Loose | undefined>;
-  /** Why the pod gets nothing; undefined if the key is its agent's. @throws CommandError */
+  /** Why the pod gets nothing; undefined if the key is its agent's. @throws KeeperError */
   judge(place: BindingPlace, binding: Loose, request: KeyRequest): Promise<Refusal | undefined>;
 }
 
@@ -76,7 +76,7 @@ export class ClusterWitness implements Witness {
       const change = changeOfPod({ pod, template, binding });
       return change === undefined ? undefined : { reason: 'pod_changed', says: `it is not as its template: ${change}` };
     } catch (error) {
-      if (!(error instanceof CommandError) || error.exit !== 'denied') throw error;
+      if (!(error instanceof KeeperError) || error.kind !== 'denied') throw error;
       // Of other pods it may read the template.
       return { reason: 'template_unknown', says: [error.message, error.next].filter(Boolean).join(': ') };
     }

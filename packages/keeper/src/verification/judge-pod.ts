@@ -11,7 +11,6 @@ import {
   type KeeperRefusal,
   type LabelSelector,
 } from '@letterlock/protocol';
-import { isLogged } from '../kubernetes/kubectl.ts';
 import { changeOfAgent, listOf, looseOf, type Loose } from './check-agent.ts';
 
 /** Why a pod gets no key. */
@@ -94,7 +93,16 @@ export function agentOf(pod: Loose): { readonly container: string; readonly imag
 
 /** Whether the agent's log says that the key is its own. */
 export function isKeyLogged(log: string, keyId: string): boolean {
-  return isLogged(log.split('\n'), { sentences: Object.values(agentKeyMessages), member: 'key', value: keyId });
+  return log.split('\n').some((line) => {
+    if (!line.startsWith('{') || !line.includes(keyId)) return false;
+    try {
+      // Only a member of the line itself counts, because other lines quote text that the service chose.
+      const { msg, key } = looseOf(JSON.parse(line));
+      return key === keyId && Object.values(agentKeyMessages).some((message) => message === msg);
+    } catch {
+      return false;
+    }
+  });
 }
 
 /** Whether a version may come from this writer, as far as that can be known: pods that write have keys that no binding lists. */

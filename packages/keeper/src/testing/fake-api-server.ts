@@ -6,8 +6,8 @@ import { join } from 'node:path';
 import { makePod } from '@letterlock/core/testing';
 import { certificatePem, createSelfSignedCertificate, generateSigningKey } from '@letterlock/crypto';
 import { agentContainerName } from '@letterlock/protocol';
-import { CommandError } from '../exit-status.ts';
-import type { ReadApi } from '../keeping/api-server.ts';
+import { KeeperError } from '../keeper-error.ts';
+import type { ReadApi } from '../read-api.ts';
 
 const bindingsOf = (namespace: string): string =>
   `/apis/letterlock.dev/v1alpha1/namespaces/${namespace}/secretbindings`;
@@ -57,7 +57,7 @@ export class FakeApiServer {
 
   readonly read: ReadApi = async (path) => {
     this.asked.push(path);
-    if (this.isDenying) throw new CommandError('denied', `Cannot read ${path} of the cluster: forbidden`);
+    if (this.isDenying) throw new KeeperError('denied', `Cannot read ${path} of the cluster: forbidden`);
     return this.texts.get(path);
   };
 

@@ -4,9 +4,9 @@ import { KeptBinding, keptBinding, type KeptPod } from '@letterlock/client/testi
 import { agentImageDigest, podOf } from '@letterlock/core/testing';
 import { verifyKeyset } from '@letterlock/crypto';
 import { agentStartupCommand } from '@letterlock/protocol';
-import { FakeApiServer, replicaSet } from '../testing/fake-api-server.ts';
+import { FakeApiServer, replicaSet } from './testing/fake-api-server.ts';
 import { BindingKeeper, type BindingKeeperOptions, type KeeperEvent } from './binding-keeper.ts';
-import { ClusterWitness } from './cluster-witness.ts';
+import { ClusterWitness } from './verification/cluster-witness.ts';
 
 const [one, two, thief] = [createIdentity(), createIdentity(), createIdentity()];
 const secrets = ['db', 'api'];
@@ -132,7 +132,7 @@ describe('a keeper', () => {
     show(pod);
     showBinding({ keepers: [{ name: 'other', thumbprint: two.id }] });
     using keeper = keeperOf();
-    await expect(keeper.look()).rejects.toMatchObject({ exit: 'denied', message: expect.stringContaining('list') });
+    await expect(keeper.look()).rejects.toMatchObject({ kind: 'denied', message: expect.stringContaining('list') });
     await expect(pod.read('api')).rejects.toMatchObject({ code: 'not_found' });
   });
 });

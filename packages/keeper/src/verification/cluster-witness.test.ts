@@ -2,7 +2,7 @@ import { beforeEach, describe, expect, test } from '@jest/globals';
 import type { KeyRequest } from '@letterlock/client';
 import { agentImageDigest, makePod, podOf, reviewedPod } from '@letterlock/core/testing';
 import { agentStartupCommand } from '@letterlock/protocol';
-import { CommandError } from '../exit-status.ts';
+import { KeeperError } from '../keeper-error.ts';
 import { FakeApiServer, replicaSet } from '../testing/fake-api-server.ts';
 import type { Loose } from './check-agent.ts';
 import { ClusterWitness } from './cluster-witness.ts';
@@ -105,16 +105,16 @@ describe('a pod and its template', () => {
   test('are not known to a keeper that may not read them, which says so and fails no other pod', async () => {
     show({ ownerReferences: [replicaSet] });
     const read = async (path: string) => {
-      if (path.includes('replicasets')) throw new CommandError('denied', 'Cannot read it', 'apply the manifest');
+      if (path.includes('replicasets')) throw new KeeperError('denied', 'Cannot read it', 'apply the manifest');
       return cluster.read(path);
     };
     expect(await judge({ read })).toEqual({ reason: 'template_unknown', says: 'Cannot read it: apply the manifest' });
-    const gone = async () => Promise.reject(new CommandError('unavailable', 'Cannot ask'));
+    const gone = async () => Promise.reject(new KeeperError('unavailable', 'Cannot ask'));
     const isPod = (path: string): boolean => path.includes('/pods/');
     await expect(
       judge({ read: async (path: string) => (isPod(path) ? cluster.read(path) : gone()) }),
     ).rejects.toMatchObject({
-      exit: 'unavailable',
+      kind: 'unavailable',
     });
   });
 });

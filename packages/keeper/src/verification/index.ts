@@ -1,0 +1,3 @@
+/** Pod verification: decides from the Kubernetes API server whether a key belongs to the agent of a genuine pod. @module */
+export { listOf, looseOf, type Loose } from './check-agent.ts';
+export { ClusterWitness, templateRights, type Witness } from './cluster-witness.ts';
