@@ -121,7 +121,8 @@ describe('letterlock audit verify', () => {
   });
 
   test('exits with 8 for another fingerprint', async () => {
-    const { status, stdout } = await run('verify', 'audit.jsonl', '--trust', `A${fingerprint.slice(1)}`);
+    const other = `${fingerprint.startsWith('A') ? 'B' : 'A'}${fingerprint.slice(1)}`;
+    const { status, stdout } = await run('verify', 'audit.jsonl', '--trust', other);
     expect(status).toBe(8);
     expect(stdout).toContain('not signed by the expected instance key');
   });

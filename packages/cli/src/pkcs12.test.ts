@@ -102,7 +102,10 @@ beforeAll(() => {
   );
   openssl('pkcs8', '-topk8', '-nocrypt', '-in', at('ec.sec1'), '-outform', 'DER', '-out', at('plain.der'));
   writeFileSync(at('cut.der'), readFileSync(at('encrypted.der')).subarray(0, 100));
-  writeFileSync(at('damaged.p12'), readFileSync(at('ec.p12')).with(300, 0));
+  writeFileSync(
+    at('damaged.p12'),
+    readFileSync(at('ec.p12')).map((byte, index) => (index === 300 ? byte ^ 1 : byte)),
+  );
   writeFileSync(at('deep.p12'), nested(12_000));
   writeFileSync(at('long.p12'), Buffer.concat([readFileSync(at('ec.p12')), Buffer.alloc(66_000)]));
 });
