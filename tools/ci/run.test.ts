@@ -32,6 +32,7 @@ function run(answers: Readonly<Record<string, string>>, { minutes = 0, hasNamesp
     lastLine: stdout.trimEnd().split('\n').at(-1) ?? '',
     skipped: Number(/^(\d+) skipped, for the reasons above$/m.exec(stdout)?.[1] ?? 0),
     parts: [...stdout.matchAll(/^ +\d+ s {2}(.+)$/gm)].map(([, part]) => part),
+    summary: stdout.slice(stdout.lastIndexOf(' s  make ')).trimEnd().split('\n').slice(1),
     status,
   };
 }
@@ -64,6 +65,22 @@ describe('.ci/run', () => {
       'make demo',
       'make e2e-ci',
       'make demo-kubernetes',
+    ]);
+  });
+
+  test('names the failed tests and steps again just before the last line', () => {
+    const { summary } = run({
+      'test-all': '!PASS a.test.ts\\nFAIL b.test.ts\\n  ● wrap › expires\\n  ● wrap › expires\\n1 passed, 1 failed',
+      'e2e-ci': '!replicas  | ok 1 - boots\\nreplicas  | not ok 2 - unseals: too slow\\n1 passed, 1 failed',
+    });
+
+    expect(summary).toEqual([
+      'Failed in make --keep-going test-all:',
+      'FAIL b.test.ts',
+      '  ● wrap › expires',
+      'Failed in make e2e-ci:',
+      'replicas  | not ok 2 - unseals: too slow',
+      '6 passed, 2 failed',
     ]);
   });
 
