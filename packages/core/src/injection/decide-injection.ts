@@ -11,8 +11,9 @@ import { injectionRules, namespaceOf } from './injection-rules.ts';
 import type { InjectionSettings } from './injection-settings.ts';
 import { jsonPatch } from './json-patch.ts';
 import { placeFiles, type BindingPlace } from './place-files.ts';
-import { readPod, type Pod } from './pod.ts';
+import { readPod, type Json, type Pod } from './pod.ts';
 import { restartsOnUpdate } from './restart-rules.ts';
+import { chooseTrustedKeepers, withoutDerivedKeepers } from './trusted-keepers.ts';
 
 export interface InjectionWorld {
   readonly settings: InjectionSettings;
@@ -36,11 +37,17 @@ export type InjectionDecision =
 
 const podKind = '/v1/Pod';
 
+/** Builds a dry-run review, for callers that apply the rules outside of admission. */
+export function createPodReview(namespace: string, object: Json): AdmissionRequest {
+  return { uid: 'none', kind: podKind, subResource: '', operation: 'CREATE', namespace, isDryRun: true, object };
+}
+
 export function decideInjection(review: AdmissionRequest, world: InjectionWorld): InjectionDecision {
   if (review.kind !== podKind) return { do: 'leave', reason: 'not_a_pod' };
   if (review.operation !== 'CREATE' || review.subResource !== '') return { do: 'leave', reason: 'not_a_creation' };
-  const pod = readPod(review.object);
-  if (pod === undefined) return { do: 'deny', reason: 'pod_unreadable', message: 'the object is not a pod' };
+  const submitted = readPod(review.object);
+  if (submitted === undefined) return { do: 'deny', reason: 'pod_unreadable', message: 'the object is not a pod' };
+  const pod = withoutDerivedKeepers(submitted);
   const annotations = readAnnotations(pod);
   const { asking } = annotations;
   const isAsking = asking === 'yes' || (asking === 'nothing' && world.isNamespaceAsking);
@@ -59,7 +66,9 @@ export function decideInjection(review: AdmissionRequest, world: InjectionWorld)
   }
   const { request } = annotations;
   const restartsContainers = world.canRestartContainers === true && restartsOnUpdate(pod, request, bindings);
-  const injection = { pod, request, placement, ...(restartsContainers ? { restartsContainers } : {}) };
+  const received = bindings.filter(({ name }) => placement.bindings.includes(name));
+  const keepers = chooseTrustedKeepers(request, received);
+  const injection = { pod, request, placement, keepers, ...(restartsContainers ? { restartsContainers } : {}) };
   return { do: 'inject', reason: 'asked', namespace, ...injection };
 }
 
@@ -101,15 +110,7 @@ export function isLeftOut(
   if (pod.spec.initContainers?.some(({ name }) => name === agentContainerName) === true) return false;
   const { asking } = readAnnotations(pod);
   if (asking !== 'yes' && !(asking === 'nothing' && isNamespaceAsking)) return false;
-  const review = {
-    uid: 'left-out',
-    kind: podKind,
-    subResource: '',
-    operation: 'CREATE',
-    namespace: pod.metadata?.namespace ?? '',
-    isDryRun: true,
-    object: pod as never,
-  };
+  const review = createPodReview(pod.metadata?.namespace ?? '', pod);
   return (
     decideInjection(review, { settings, isNamespaceAsking, isInitialised: true, bindingsFor: () => [] }).do !== 'leave'
   );

@@ -3,6 +3,22 @@ export { allow, deny, readAdmissionReview, type AdmissionRequest } from './admis
 export { checkInjected, digestOf, type InjectionViolation, type WrittenForms } from './check-injected.ts';
 export { answerReview, decideInjection, isLeftOut, mayChangeSoon, type InjectionWorld } from './decide-injection.ts';
 export { inject } from './inject.ts';
+export {
+  injectTemplate,
+  type InjectedTemplate,
+  type InjectTemplateOptions,
+  type TemplateNotInjected,
+} from './inject-template.ts';
+export { changesOf, type AgentChange } from './as-written.ts';
+export { hasRestartRules } from './restart-rules.ts';
+export { isSameJson } from './same-json.ts';
+export { selectsPod, type PodSelection } from './selects-pod.ts';
+export {
+  derivedKeepersAnnotation,
+  keepersAnnotation,
+  type TrustedKeepers,
+  type UnanchoredReason,
+} from './trusted-keepers.ts';
 export { defaultInjectionSettings, formsOf, type InjectionSettings } from './injection-settings.ts';
 export { keepPod, type KeptPod } from './kept-pod.ts';
 export { jsonPatch } from './json-patch.ts';

@@ -7,6 +7,7 @@ import type { Placement } from './place-files.ts';
 import type { Container, EnvironmentVariable, Json, Pod, PodSpec, Volume, VolumeMount } from './pod.ts';
 import { isAsWritten } from './as-written.ts';
 import { restartRules } from './restart-rules.ts';
+import { withDerivedKeepers, type TrustedKeepers } from './trusted-keepers.ts';
 
 const ownVolumes: ReadonlySet<string> = new Set([
   agentVolumes.enrolment,
@@ -23,11 +24,14 @@ export interface Injection {
   readonly pod: Pod;
   readonly request: PodRequest;
   readonly placement: Placement;
+  readonly keepers: TrustedKeepers;
   /** Its agent ends to restart all containers, on nodes that know how. */
   readonly restartsContainers?: boolean;
 }
 
-export function inject(injection: Injection, settings: InjectionSettings): Pod {
+/** Returns the pod with the agent, its volumes, and the mounts and variables of the containers that receive secrets. */
+export function inject(decided: Injection, settings: InjectionSettings): Pod {
+  const injection = applyDerivedKeepers(decided);
   const { pod, request, placement } = injection;
   const { spec } = pod;
   return {
@@ -48,6 +52,17 @@ export function inject(injection: Injection, settings: InjectionSettings): Pod {
       securityContext: { ...spec.securityContext, supplementalGroups: groupsOf(spec, settings.filesGroup) },
       volumes: upsert<Volume>(spec.volumes ?? [], agentVolumesOf(request, settings), ({ name }) => name),
     },
+  };
+}
+
+/** Treats a derived keeper list exactly as if the pod's author had written the annotation. */
+function applyDerivedKeepers(injection: Injection): Injection {
+  const { pod, request, keepers } = injection;
+  if (keepers.source !== 'bindings' || keepers.ids.length === 0) return injection;
+  return {
+    ...injection,
+    pod: withDerivedKeepers(pod, keepers.ids),
+    request: { ...request, delivery: { ...request.delivery, keepers: keepers.ids } },
   };
 }
 

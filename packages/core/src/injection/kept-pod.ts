@@ -16,6 +16,7 @@ import {
 import { hasAudience } from './check-injected.ts';
 import { mirrorAnnotation } from './injection-rules.ts';
 import { sharedNamespaces, type Volume } from './pod.ts';
+import { derivedKeepersAnnotation } from './trusted-keepers.ts';
 
 interface KeptMetadata {
   readonly name: string;
@@ -102,7 +103,9 @@ function keepReadiness(condition: Fields): readonly Fields[] {
 }
 
 function isRead(annotation: string): boolean {
-  return annotation.startsWith(`${kubernetesGroup}/`) || annotation === mirrorAnnotation;
+  return (
+    annotation.startsWith(`${kubernetesGroup}/`) || [mirrorAnnotation, derivedKeepersAnnotation].includes(annotation)
+  );
 }
 
 function isOurs({ name }: Fields): boolean {

@@ -14,9 +14,10 @@ import {
 import { mountPath as readMountPath } from './annotation-values.ts';
 import { mountedForAnnotation, type PodRequest } from './annotations.ts';
 import { containersOf, mountsOf, readPod, variableVolumesOf, type Pod } from './pod.ts';
+import { canReceiveFrom, readDerivedKeepers, type BindingKeys } from './trusted-keepers.ts';
 
 /** What a SecretBinding says about the place of its files. */
-export interface BindingPlace {
+export interface BindingPlace extends BindingKeys {
   readonly name: string;
   readonly mountPath: string;
   /** Names of containers; empty: all but init containers and proxies of meshes. */
@@ -71,11 +72,15 @@ export function placeFiles(
  */
 export function isPlacedFor(
   stored: { readonly metadata: { readonly annotations?: Readonly<Record<string, string>> } },
-  { name, mountPath, containers }: BindingPlace,
+  binding: BindingPlace,
 ): boolean {
+  const { name, mountPath, containers } = binding;
   const { annotations = {} } = stored.metadata;
   const madeFor = annotations[mountedForAnnotation];
   if (madeFor === undefined || madeFor.split(',').includes(name)) return true;
+  // The agent would reject this binding's secrets, because the pod trusts only the keys of its earlier bindings.
+  const trustedIds = readDerivedKeepers(annotations);
+  if (trustedIds !== undefined && !canReceiveFrom(trustedIds, binding)) return false;
   const pod = readPod(stored);
   if (pod === undefined) return false;
   const receivers = containersOf(pod)

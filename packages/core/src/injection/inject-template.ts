@@ -1,0 +1,67 @@
+/**
+ * Applies the webhook's rules to a pod template, without an admission review. A keeper uses this to compute what
+ * Letterlock should have added to a pod, instead of trusting the service that added it.
+ * @module
+ */
+import { createPodReview, decideInjection } from './decide-injection.ts';
+import { inject, type Injection } from './inject.ts';
+import type { InjectionSettings } from './injection-settings.ts';
+import type { BindingPlace } from './place-files.ts';
+import type { Json, Pod } from './pod.ts';
+import { selectsPod, type PodSelection } from './selects-pod.ts';
+
+export interface InjectTemplateOptions {
+  readonly namespace: string;
+  /** The bindings of the namespace. Those that do not select the template are ignored. */
+  readonly bindings: readonly (BindingPlace & PodSelection)[];
+  readonly settings: InjectionSettings;
+  /** Whether to add the restart rule to a pod with `onUpdate: Restart`. The default is false. */
+  readonly canRestartContainers?: boolean;
+  /**
+   * Replaces the keeper list that the rules derive from the bindings, to reproduce a pod that was admitted before they
+   * changed. An empty list reproduces a pod without a list. A template's own annotation is never replaced.
+   */
+  readonly derivedKeepers?: readonly string[];
+}
+
+/** The result of the rules. `keepers` is always their own choice, even if `derivedKeepers` replaced it in the pod. */
+export interface InjectedTemplate extends Pick<Injection, 'request' | 'placement' | 'keepers'> {
+  readonly isInjected: true;
+  readonly pod: Pod;
+}
+
+/** Why the webhook would refuse the template or leave it unchanged. */
+export interface TemplateNotInjected {
+  readonly isInjected: false;
+  readonly reason: string;
+  readonly message: string;
+}
+
+/**
+ * Computes the pod that the webhook creates from a template. A template that says nothing about injection is injected,
+ * as it would be in a labelled namespace.
+ * @param template - A pod template or a pod, as the API server returns it.
+ */
+export function injectTemplate(
+  template: unknown,
+  { namespace, bindings, settings, canRestartContainers = false, derivedKeepers }: InjectTemplateOptions,
+): InjectedTemplate | TemplateNotInjected {
+  const decision = decideInjection(createPodReview(namespace, template as Json), {
+    settings,
+    isNamespaceAsking: true,
+    isInitialised: true,
+    canRestartContainers,
+    bindingsFor: (_, pod) => bindings.filter((binding) => selectsPod(binding, namespace, pod)),
+  });
+  if (decision.do === 'deny') return { isInjected: false, reason: decision.reason, message: decision.message };
+  if (decision.do === 'leave') {
+    const message = decision.warning ?? 'the template does not ask for injection';
+    return { isInjected: false, reason: decision.reason, message };
+  }
+  const { request, placement, keepers } = decision;
+  const isReplaced = derivedKeepers !== undefined && keepers.source !== 'annotation';
+  const injection: Injection = isReplaced
+    ? { ...decision, keepers: { source: 'bindings', ids: derivedKeepers } }
+    : decision;
+  return { isInjected: true, pod: inject(injection, settings), request, placement, keepers };
+}
