@@ -98,6 +98,15 @@ export interface ObservedRecords {
   readonly chain: readonly string[] | undefined;
   readonly deliveries: readonly ObservedDelivery[];
   readonly keyRequests: readonly ObservedKeyRequest[];
+  /** Secrets that the pod's current agent has reported it does not use, and why. */
+  readonly problems?: readonly ObservedProblem[];
+}
+
+/** A problem that an agent reported; `problem` is an `AgentProblem`, or a code of a later release. */
+export interface ObservedProblem {
+  readonly binding: string;
+  readonly secret: string;
+  readonly problem: string;
 }
 
 /** A binding that selects the pod. */

@@ -6,6 +6,7 @@
 import type { ObservedRecords } from '../binding/observed-binding.ts';
 import { deliveries, type DeliveryRecord, keyRequests, type KeyRequest } from '../envelopes/delivery-record.ts';
 import type { SealedStore } from '../store/index.ts';
+import { agentProblems, type AgentProblemRecord } from './agent-problems.ts';
 import { Followed } from './followed.ts';
 import { chains, workloadRows, type ChainRecord, type WorkloadRow } from './workload-record.ts';
 
@@ -14,18 +15,20 @@ export class WorkloadLedger {
   readonly #chains: Followed<ChainRecord>;
   readonly #deliveries: Followed<DeliveryRecord>;
   readonly #keyRequests: Followed<KeyRequest>;
+  readonly #problems: Followed<AgentProblemRecord>;
 
   constructor(place: SealedStore) {
     this.#rows = new Followed(place, workloadRows);
     this.#chains = new Followed(place, chains);
     this.#deliveries = new Followed(place, deliveries);
     this.#keyRequests = new Followed(place, keyRequests);
+    this.#problems = new Followed(place, agentProblems);
   }
 
   /** @returns UIDs of pods of which something changed. One call at a time. @throws 'unavailable', 'internal' */
   async look(): Promise<ReadonlySet<string>> {
     const changed = new Set<string>();
-    for (const followed of [this.#rows, this.#chains, this.#deliveries, this.#keyRequests]) {
+    for (const followed of [this.#rows, this.#chains, this.#deliveries, this.#keyRequests, this.#problems]) {
       await followed.look(changed);
     }
     return changed;
@@ -35,11 +38,14 @@ export class WorkloadLedger {
   of(podUid: string): ObservedRecords {
     const [row] = this.#rows.of(podUid);
     const [chain] = this.#chains.of(podUid);
+    // A restarted agent has a new key, and reports again if the problem remains.
+    const problems = [...this.#problems.of(podUid)].filter(({ kid }) => kid === row?.kid);
     return {
       keyset: row?.keyset,
       chain: chain !== undefined && chain.kid === row?.kid ? chain.chain : undefined,
       deliveries: [...this.#deliveries.of(podUid)],
       keyRequests: [...this.#keyRequests.of(podUid)],
+      ...(problems.length === 0 ? {} : { problems }),
     };
   }
 }

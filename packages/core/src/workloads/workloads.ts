@@ -27,6 +27,7 @@ import type { Permitted, ReadPermission } from '../policy/permitted.ts';
 import type { Directory } from '../proof/index.ts';
 import type { Compare } from '../store/index.ts';
 import { admitAgent, denied, requireAgentKey, reviewAgentToken, settling, type AgentAdmission } from './admit-agent.ts';
+import { storeAgentProblem } from './agent-problems.ts';
 import { isAgentPresent, isReplaced, mayBeReplaced, readLivePod } from './live-pod.ts';
 import { deletedAtOnce, deleteTraces, deleteLeftTraces, keepChain, keepMissingKeys } from './pod-traces.ts';
 import { forgetTurns, takeTurn, type RestartPorts } from './restart-turns.ts';
@@ -102,6 +103,11 @@ export class Workloads {
   /** The pod's agent says which keys it has missed in what it was given: none of it is trusted but to be shown. @throws 'not_found', 'unavailable' */
   missesKeys(permitted: ReadPermission, missing: readonly string[]): Promise<void> {
     return keepMissingKeys(this.#options, permitted, missing);
+  }
+
+  /** Stores why the pod's agent does not use a secret. The report is only shown, never trusted. @throws 'not_found', 'unavailable' */
+  reportProblem(permitted: ReadPermission, problem: string): Promise<void> {
+    return storeAgentProblem(this.#options, permitted, problem);
   }
 
   /** The pod's files have changed, and its application reads them only at its start: gives it its turn to restart. @throws 'unavailable' */

@@ -100,8 +100,9 @@ const endpoints: Readonly<Record<Exclude<AgentMethod, 'Write'>, Handler>> = {
     { authentication, request: agentReportRequest },
     {
       action: ({ path }) => askToRead({ path }),
-      run: async ({ workloads }, permission, { missing }) => {
-        await workloads!.missesKeys(permission, missing);
+      run: async ({ workloads }, permission, { missing, problem }) => {
+        if (problem === undefined) await workloads!.missesKeys(permission, missing);
+        else await workloads!.reportProblem(permission, problem);
         return ok({});
       },
     },
