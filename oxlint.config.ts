@@ -193,6 +193,9 @@ export default defineConfig({
     }),
     restrictLayer('packages/agent/src/**', { modules: [protocol, crypto, client, ...allOfNode] }),
     restrictLayer('packages/keeper/src/**', { modules: keeperModules }),
+    restrictLayer('packages/keeper/src/kubernetes/{api-reader,kubeconfig}.ts', {
+      modules: [...keeperModules, '@kubernetes/client-node'],
+    }),
     restrictLayer('packages/cli/src/**', { modules: cliModules }),
     restrictLayer('packages/cli/src/verbs/{server,dev}.ts', { modules: [...cliModules, '@letterlock/server/*'] }),
     restrictLayer('packages/cli/src/pkcs12*.ts', { modules: [...cliModules, 'node-forge'] }),

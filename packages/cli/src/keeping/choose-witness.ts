@@ -5,7 +5,7 @@ import type { Context } from '../context.ts';
 import { usage } from '../exit-status.ts';
 import { kubectlOf, read, unlessDenied, type ClusterChoice, type Kubectl } from '../kubernetes/kubectl.ts';
 import { findInstallation, serverName } from '../kubernetes/objects.ts';
-import { apiByKubectl, apiOfPod, isInPod } from './api-server.ts';
+import { isInPod, openApiServer } from './api-server.ts';
 
 export interface WitnessChoice extends ClusterChoice {
   readonly withoutTemplate?: boolean | undefined;
@@ -19,7 +19,7 @@ export const templateOption = {
 
 /** @param agentImages - digests; none: what the installed chart lists. @throws usage if nobody says which images are the agent's */
 export async function chooseWitness(
-  { environment, output }: Pick<Context, 'environment' | 'output'>,
+  { environment, output, signal }: Pick<Context, 'environment' | 'output' | 'signal'>,
   cluster: WitnessChoice,
   agentImages: readonly string[] = [],
 ): Promise<ClusterWitness> {
@@ -39,7 +39,7 @@ export async function chooseWitness(
       'Pods are not compared with their templates: a service that somebody has taken over can have one read its secrets out.',
     );
   }
-  const api = isOfPod ? apiOfPod(environment) : apiByKubectl(kubectlOf(cluster));
+  const api = openApiServer({ environment, signal }, cluster);
   return new ClusterWitness({ read: api, images, withoutTemplate });
 }
 

@@ -1,0 +1,62 @@
+/** Decides how to reach the API server, and loads the Kubernetes client library when it is first needed. @module */
+import { existsSync } from 'node:fs';
+import { delimiter, join } from 'node:path';
+import type { ReadApi } from '../read-api.ts';
+
+export type Environment = Readonly<Record<string, string | undefined>>;
+
+/** The options that choose a cluster, as kubectl names them. */
+export interface ClusterChoice {
+  readonly kubeconfig?: string | undefined;
+  readonly context?: string | undefined;
+}
+
+/** Where the address of the API server and the credentials come from. */
+export type ClusterAccess =
+  | { readonly from: 'pod'; readonly environment: Environment; readonly folder: string }
+  | {
+      readonly from: 'kubeconfig';
+      readonly environment: Environment;
+      readonly files: readonly string[];
+      readonly context: string | undefined;
+    };
+
+export interface ReadOptions {
+  /** Cancels requests and stops credential plugins. */
+  readonly signal?: AbortSignal | undefined;
+  /** The limit for each request, including its credential plugin. Default: 10 s in a pod, and 20 s elsewhere. */
+  readonly timeoutMilliseconds?: number | undefined;
+}
+
+/** @source https://kubernetes.io/docs/tasks/run-application/access-api-from-pod/#directly-accessing-the-rest-api */
+const serviceAccountFolder = '/var/run/secrets/kubernetes.io/serviceaccount';
+
+/**
+ * Chooses the pod's ServiceAccount unless the user has named a cluster, and otherwise the kubeconfig files.
+ * @param folder - Where the ServiceAccount's token and CA certificate are mounted.
+ * @returns undefined if there is neither a token nor a kubeconfig file.
+ */
+export function findClusterAccess(
+  { kubeconfig, context }: ClusterChoice,
+  environment: Environment,
+  folder: string = serviceAccountFolder,
+): ClusterAccess | undefined {
+  const { KUBECONFIG, KUBERNETES_SERVICE_HOST, HOME } = environment;
+  const isChosen = [kubeconfig, context, KUBECONFIG].some(Boolean);
+  if (!isChosen && KUBERNETES_SERVICE_HOST && existsSync(join(folder, 'token'))) {
+    return { from: 'pod', environment, folder };
+  }
+  if (kubeconfig) return { from: 'kubeconfig', environment, files: [kubeconfig], context };
+  const candidates = KUBECONFIG ? KUBECONFIG.split(delimiter) : HOME ? [join(HOME, '.kube/config')] : [];
+  const files = candidates.filter((file) => existsSync(file));
+  return files.length === 0 ? undefined : { from: 'kubeconfig', environment, files, context };
+}
+
+/** Returns a reader for the API server. Nothing is loaded and no connection is opened before its first call. */
+export function openClusterApi(access: ClusterAccess, options: ReadOptions = {}): ReadApi {
+  let opening: Promise<ReadApi> | undefined;
+  return async (path) => {
+    opening ??= import('./api-reader.ts').then(({ createApiReader }) => createApiReader(access, options));
+    return (await opening)(path);
+  };
+}
