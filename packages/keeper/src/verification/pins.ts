@@ -1,0 +1,115 @@
+/**
+ * The facts about an installation that a keeper needs in order to recompute the injection. The keeper's operator pins
+ * them from the chart's configuration, so they never come from the service.
+ * @module
+ */
+import { isDeepStrictEqual } from 'node:util';
+import { defaultInjectionSettings } from '@letterlock/core/injection';
+import {
+  agentStartupCommand,
+  array,
+  imageDigest,
+  integer,
+  isProblemError,
+  matching,
+  object,
+  optional,
+  text,
+  trustDomain,
+  type JcsValue,
+} from '@letterlock/protocol';
+import { KeeperError } from '../keeper-error.ts';
+import { looseOf } from './json.ts';
+
+const maxListLength = 256;
+const userOrGroupId = integer(1, 2_147_483_647);
+
+/** Parses one set of settings. The patterns exclude `$`, because the kubelet expands `$(NAME)` in variables. */
+export const readPinnedSettings = object({
+  trustDomain,
+  directOrigin: matching(/^https:\/\/[\w.:[\]-]{1,300}$/, 'an origin such as https://host:8443'),
+  agentTarget: matching(/^[\w.:[\]-]{1,300}:\d{1,5}$/, 'an address such as host:9443'),
+  startupCommand: array(text(4096), 64, 1),
+  /** Absent if the cluster assigns user ids, as OpenShift does. */
+  userId: optional(userOrGroupId),
+  filesGroup: userOrGroupId,
+});
+export type PinnedSettings = ReturnType<typeof readPinnedSettings>;
+
+const readPins = object({
+  /** The digests that the kubelet may report for the agent, including those of single platforms and former agents. */
+  digests: array(imageDigest, maxListLength),
+  /** The image names that a pod may give for its agent. A name that ends in a pinned digest needs no entry. */
+  images: array(text(512), maxListLength),
+  /** A pod must match one of these. If the list is empty, the keeper validates the pod's own values instead. */
+  settings: array(readPinnedSettings, maxListLength),
+});
+export type InjectionPins = ReturnType<typeof readPins>;
+
+/**
+ * Derives the pins from the server's configuration, with the server's defaults.
+ * @param configuration - The parsed `letterlock.yaml` that the chart installs.
+ * @throws KeeperError of the kind `usage` if a setting is missing or invalid.
+ */
+export function pinsFromConfiguration(configuration: unknown): InjectionPins {
+  const root = looseOf(configuration);
+  const { namespace, agent: agentSection } = looseOf(root['kubernetes']);
+  const agent = looseOf(agentSection);
+  const host = `letterlock.${typeof namespace === 'string' ? namespace : 'letterlock-system'}.svc`;
+  const settings = {
+    trustDomain: root['trustDomain'],
+    directOrigin: agent['directOrigin'] ?? `https://${host}:8443`,
+    agentTarget: agent['target'] ?? `${host}:9443`,
+    startupCommand: agent['startupCommand'] ?? agentStartupCommand,
+    userId: agent['assignedUser'] === true ? undefined : (agent['userId'] ?? defaultInjectionSettings.userId),
+    filesGroup: agent['filesGroup'] ?? defaultInjectionSettings.filesGroup,
+  };
+  const pins = {
+    digests: agent['digests'] ?? [],
+    images: [agent['image'] ?? [], agent['formerImages'] ?? []].flat(),
+    settings: [settings],
+  };
+  return parse(JSON.stringify(pins), "the installed chart's configuration", 'check the values of the chart');
+}
+
+/** Builds the pins of a keeper that was given only the digests of the agent's image. */
+export function pinsFromDigests(digests: readonly string[]): InjectionPins {
+  return { digests, images: [], settings: [] };
+}
+
+/** Replaces the pinned digests with those that the operator gave. An empty list changes nothing. */
+export function withDigests(pins: InjectionPins, digests: readonly string[]): InjectionPins {
+  return digests.length === 0 ? pins : { ...pins, digests };
+}
+
+/**
+ * Adds the settings of earlier pins, so that running pods keep receiving new versions after the chart's values change.
+ * Earlier images are not added, because an operator must be able to retire an agent.
+ */
+export function withFormerSettings(pins: InjectionPins, former: InjectionPins): InjectionPins {
+  const added = former.settings.filter((each) => !pins.settings.some((current) => isDeepStrictEqual(current, each)));
+  return { ...pins, settings: [...pins.settings, ...added] };
+}
+
+/** Formats pins as the JSON document that {@link parsePins} reads. */
+export function formatPins(pins: InjectionPins): string {
+  return `${JSON.stringify(pins, undefined, 2)}\n`;
+}
+
+/**
+ * Parses the document that {@link formatPins} wrote.
+ * @throws KeeperError of the kind `usage` if the document is invalid or has an unknown member.
+ */
+export function parsePins(json: string): InjectionPins {
+  return parse(json, 'the pinned injection settings', 'generate them again with "letterlock keeper manifest"');
+}
+
+function parse(json: string, source: string, next: string): InjectionPins {
+  try {
+    const value: unknown = JSON.parse(json, (_, member: unknown) => member ?? undefined);
+    return readPins(value as JcsValue, '');
+  } catch (error) {
+    const cause = isProblemError(error) ? (error.detail ?? error.message) : 'the text is not JSON';
+    throw new KeeperError('usage', `Cannot use ${source}: ${cause}`, next);
+  }
+}
