@@ -43,6 +43,9 @@ agent:
     digest: ""
     # When the kubelet pulls it
     pullPolicy: IfNotPresent
+  # Secrets with credentials for the agent's registry, as `{name: …}`. They are added to every injected pod, and must
+  # exist in that pod's namespace
+  imagePullSecrets: []
   # Images, as written in pods, that running pods may still have and pods may still be created with: those of the
   # releases before this one
   formerImages: []
@@ -223,6 +226,10 @@ service:
 publicOrigins: []
 # Pods whose binding or annotation says that an update restarts them
 restarts:
+  # Whether new pods restart their containers in place when every node supports it. Cluster Autoscaler does not grow an
+  # empty node group for such pods, so `auto` turns this off while its status in kube-system lists a group that can
+  # shrink to zero
+  inPlace: auto
   # Let the service evict them, in every namespace and with regard to PodDisruptionBudgets, where a node cannot restart
   # all their containers, or one has a `preStop` hook
   evict: false

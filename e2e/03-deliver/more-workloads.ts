@@ -53,10 +53,10 @@ export function pod(image: string, name: string, o: { readonly account: string; 
   return { apiVersion: 'v1', kind: 'Pod', metadata, spec: podSpec(image, o.account, o.command) };
 }
 
-/** One secret of the binding's name for ServiceAccount `places`, delivered as said. */
-export function listedBinding(name: string, delivery: object): object {
+/** Builds a binding with one secret, which has the binding's name. */
+export function listedBinding(name: string, delivery: object, serviceAccount = 'places'): object {
   return binding(name, {
-    workload: { serviceAccountNames: ['places'] },
+    workload: { serviceAccountNames: [serviceAccount] },
     secrets: [{ name, keys: ['value'] }],
     delivery,
   });

@@ -6,12 +6,17 @@ import { account, writerPod } from '../run/workloads.ts';
 import { application, binding, ci, leastReadyUntil, serviceNamespace, shop, writePassword } from './applications.ts';
 
 export const steps: readonly Step[] = [
-  ...installSteps(serviceNamespace, async (world, namespace) => ({
-    ...(await valuesOf(world, namespace)),
-    restarts: { evict: true },
-    // The other stories use the default port, so this one shows that pods are injected on another.
-    webhook: { port: 10_260 },
-  })),
+  ...installSteps(serviceNamespace, async (world, namespace) => {
+    const values = await valuesOf(world, namespace);
+    return {
+      ...values,
+      // The Secret does not exist. Pods still start, because the image is already on the node.
+      agent: { ...values.agent, imagePullSecrets: [{ name: 'agent-pull' }] },
+      restarts: { evict: true },
+      // The other stories use the default port, so this one shows that pods are injected on another.
+      webhook: { port: 10_260 },
+    };
+  }),
   {
     title: 'three replicas read the first password when they start',
     seconds: 150,

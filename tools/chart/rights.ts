@@ -31,6 +31,8 @@ export const rights: readonly Right[] = [
     'pods: get, list, watch': 'compares a pod that enrols with what the injector wrote, and sees when it ends',
     'namespaces: list, watch': 'brings the trust of agents to each, and none to one that is being deleted',
     'nodes: list': 'knows whether every node can restart all containers of a pod, before a pod is made that needs it',
+    'configmaps cluster-autoscaler-status: get':
+      'checks whether Cluster Autoscaler has a node group that can shrink to zero; only with `restarts.inPlace: auto`',
     'pods/eviction: create': 'restarts applications after an update by evicting their pods; only with `restarts.evict`',
     'events: create': 'says at the pod and at the binding why something waits',
     'configmaps letterlock-trust: create, patch': 'gives agents the authorities to believe, by server-side apply',

@@ -30,6 +30,7 @@ const everything = {
     formerImages: ['registry.example/team/letterlock-agent:1'],
     formerDigests: [`sha256:${'b'.repeat(64)}`],
     checkSourceAddress: false,
+    imagePullSecrets: [{ name: 'agent-pull' }],
   },
   imagePullSecrets: [{ name: 'pull' }],
   pinnedInstanceKey: `${'A'.repeat(42)}A`,

@@ -82,6 +82,17 @@ kubernetes:
       {{- toYaml . | nindent 6 }}
     {{- end }}
     imagePullPolicy: {{ .Values.agent.image.pullPolicy }}
+    {{- with .Values.agent.imagePullSecrets }}
+    imagePullSecrets:
+      {{- range . }}
+      - {{ .name | quote }}
+      {{- end }}
+    {{- end }}
+    {{- with .Values.restarts.inPlace | default "auto" }}
+    {{- if ne . "auto" }}
+    restartInPlace: {{ . }}
+    {{- end }}
+    {{- end }}
     directOrigin: https://{{ $host }}:8443
     target: {{ $host }}:9443
     {{- if and (eq (include "letterlock.isOpenShift" .) "true") (eq (int .Values.agent.userId) 65532) }}

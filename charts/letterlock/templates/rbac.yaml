@@ -20,6 +20,12 @@ rules:
   - apiGroups: ['']
     resources: [nodes]
     verbs: [list]
+  {{- if eq (.Values.restarts.inPlace | default "auto") "auto" }}
+  - apiGroups: ['']
+    resources: [configmaps]
+    resourceNames: [cluster-autoscaler-status]
+    verbs: [get]
+  {{- end }}
   {{- if .Values.restarts.evict }}
   - apiGroups: ['']
     resources: [pods/eviction]

@@ -95,6 +95,13 @@ export const agentVariables = {
  */
 export const restartExitCode = 88;
 
+/**
+ * The variable that makes a sidecar agent wait for missing secrets instead of exiting, when it is set to `true`.
+ * It has no `LETTERLOCK_` prefix, because older servers and keepers refuse an agent with an unknown variable of ours.
+ * Anyone may set or remove it: it never causes a file to be written.
+ */
+export const keepRunningVariable = 'KEEP_LETTERLOCK_AGENT_RUNNING';
+
 /** Value of the instance key's variable where none is pinned; an empty value would be lost in the API server. */
 export const anyInstanceKey = 'any';
 

@@ -44,6 +44,7 @@
 #+ /data/letterlock.yaml/kubernetes/agent/image: "registry.example/team/letterlock-agent:2"
 #+ /data/letterlock.yaml/kubernetes/agent/digests: ["sha256:bbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbb"]
 #+ /data/letterlock.yaml/kubernetes/agent/formerImages: ["registry.example/team/letterlock-agent:1"]
+#+ /data/letterlock.yaml/kubernetes/agent/imagePullSecrets: ["agent-pull"]
 #+ /data/letterlock.yaml/kubernetes/webhook/configuration: "zz-letterlock-injector"
 #- /data/letterlock.yaml/kubernetes/webhook/publishCa
 #+ /data/letterlock.yaml/kubernetes/webhook/certFile: "/etc/letterlock/webhook/tls.crt"
@@ -96,7 +97,7 @@
 # everything:
 #+ /spec/replicas: 5
 #+ /spec/template/metadata/labels/team: "a"
-#+ /spec/template/metadata/annotations/letterlock.dev/configuration: "050b62a899007f842a3a0f6b24641baf453153af35770db2360cc218a9b36d9a"
+#+ /spec/template/metadata/annotations/letterlock.dev/configuration: "0afd24338b8f8a4494e4435a8e6d976632c795b988b8798d0de32ca394e1dca1"
 #+ /spec/template/metadata/annotations/example.com/scrape: "true"
 #+ /spec/template/spec/nodeSelector/kubernetes.io/arch: "amd64"
 #- /spec/template/spec/tolerations: {"effect":"NoExecute","key":"node.kubernetes.io/not-ready","operator":"Exists","tolerationSeconds":30}

@@ -4,7 +4,7 @@
  * @mutated
  * @module
  */
-import { agentVolumes, isFreePlace, isFreeVariable } from '@letterlock/protocol';
+import { agentVolumes, isFreePlace, isFreeVariable, keepRunningVariable } from '@letterlock/protocol';
 import { mountsOf, volumeOf, type Container, type Json, type JsonObject } from './pod.ts';
 import { hasRestartRules } from './restart-rules.ts';
 import { isJsonObject, isSameJson, memberNames, memberOf } from './same-json.ts';
@@ -62,12 +62,14 @@ function changedMembers(
 
 function changedVariables(stored: Container, written: Container): readonly AgentChange[] {
   const listOf = ({ env }: Container): readonly Json[] => (Array.isArray(env) ? (env as readonly Json[]) : []);
-  const ours = new Set(listOf(written).map(nameOf));
+  // That variable is optional: it depends on containers that other webhooks add, and older servers never wrote it.
+  const required = listOf(written).filter((variable) => nameOf(variable) !== keepRunningVariable);
+  const ours = new Set(required.map(nameOf));
   const isOurs = (variable: Json): boolean => ours.has(nameOf(variable));
   const isFree = (variable: Json): boolean =>
     isFreeVariable(nameOf(variable)) && volumeOf(variable)?.startsWith(agentVolumes.prefix) !== true;
   return [
-    ...changedMembers({ env: listOf(stored).filter(isOurs) }, { env: listOf(written) }, ['env']),
+    ...changedMembers({ env: listOf(stored).filter(isOurs) }, { env: required }, ['env']),
     ...listOf(stored)
       .filter((variable) => !isOurs(variable) && !isFree(variable))
       .map((added) => ({ what: `variable ${nameOf(added)}`, added })),

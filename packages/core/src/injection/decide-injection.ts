@@ -6,6 +6,7 @@
 import { agentContainerName, kubernetesGroup } from '@letterlock/protocol';
 import { allow, deny, type AdmissionRequest, type AdmissionResponse } from './admission-request.ts';
 import { readAnnotations } from './annotations.ts';
+import { canDefer, describeMissingBinding, formatDeferral, formatEarlyPodWarning } from './await-bindings.ts';
 import { inject, type Injection } from './inject.ts';
 import { injectionRules, namespaceOf } from './injection-rules.ts';
 import type { InjectionSettings } from './injection-settings.ts';
@@ -25,13 +26,21 @@ export interface InjectionWorld {
   readonly hasFileVariables?: boolean;
   /** Every node restarts all containers of a pod when its agent asks for that. Default false. */
   readonly canRestartContainers?: boolean;
+  /** Whether to refuse a controller's pod until its bindings exist. Only admission does this; the default is false. */
+  readonly defersUnboundPods?: boolean;
   /** Those that select a pod which is being made in this namespace; undefined before they were read. */
   readonly bindingsFor: (namespace: string, pod: Pod) => readonly BindingPlace[] | undefined;
 }
 
 /** Always with its reason, for log and metrics. */
 export type InjectionDecision =
-  | ({ readonly do: 'inject'; readonly reason: 'asked'; readonly namespace: string } & Injection)
+  | ({
+      readonly do: 'inject';
+      readonly reason: 'asked';
+      readonly namespace: string;
+      /** Describes the binding that the pod will wait for, if one is missing. */
+      readonly missingBinding: string | undefined;
+    } & Injection)
   | { readonly do: 'leave'; readonly reason: string; readonly warning?: string }
   | { readonly do: 'deny'; readonly reason: string; readonly message: string };
 
@@ -65,20 +74,22 @@ export function decideInjection(review: AdmissionRequest, world: InjectionWorld)
     throw new TypeError('Cannot inject: the rules passed over a wrong annotation, or files without a place');
   }
   const { request } = annotations;
+  const missingBinding = describeMissingBinding(pod, request, bindings);
+  if (missingBinding !== undefined && world.defersUnboundPods === true && canDefer(pod, request)) {
+    return { do: 'deny', reason: 'binding_missing', message: formatDeferral(missingBinding) };
+  }
   const restartsContainers = world.canRestartContainers === true && restartsOnUpdate(pod, request, bindings);
   const received = bindings.filter(({ name }) => placement.bindings.includes(name));
   const keepers = chooseTrustedKeepers(request, received);
   const injection = { pod, request, placement, keepers, ...(restartsContainers ? { restartsContainers } : {}) };
-  return { do: 'inject', reason: 'asked', namespace, ...injection };
+  return { do: 'inject', reason: 'asked', namespace, missingBinding, ...injection };
 }
 
-/** Whether the answer may be another one in a moment: bindings are being read, or one is made right after its pods, as Helm does. */
+/** Returns whether the decision may differ in a moment, because the bindings are being read or one is missing. */
 export function mayChangeSoon({ isDryRun }: AdmissionRequest, decision: InjectionDecision): boolean {
-  if (decision.do !== 'inject') return decision.reason === 'bindings_unknown';
-  const { request, placement } = decision;
+  if (decision.reason === 'bindings_unknown') return true;
   const isMissing =
-    request.delivery.bindings?.some((name) => !placement.bindings.includes(name)) ??
-    (placement.bindings.length === 0 && !request.isWriter);
+    decision.do === 'inject' ? decision.missingBinding !== undefined : decision.reason === 'binding_missing';
   return isMissing && !isDryRun;
 }
 
@@ -97,7 +108,11 @@ export function answerReview(
     return { decision, response: allow(uid, [], decision.warning === undefined ? [] : [decision.warning]) };
   }
   const injected = inject(decision, world.settings);
-  return { decision, response: allow(uid, jsonPatch(review.object ?? null, injected)) };
+  // A dry run of a whole release creates no binding, so the warning would be a false alarm.
+  const { missingBinding } = decision;
+  const isWarned = missingBinding !== undefined && world.defersUnboundPods === true && !review.isDryRun;
+  const warnings = isWarned ? [formatEarlyPodWarning(missingBinding)] : [];
+  return { decision, response: allow(uid, jsonPatch(review.object ?? null, injected), warnings) };
 }
 
 /** Whether the webhook did not see a pod when it was made. @param value - a pod as the API server has it. @returns whether it asks, would have been injected or refused, and has no agent */

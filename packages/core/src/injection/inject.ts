@@ -1,10 +1,11 @@
 /** Pod to pod: adds the agent, its volumes and the mounts of those containers that receive. Injecting twice changes nothing. @module */
-import { agentContainerName, agentVolumes, meshProxies } from '@letterlock/protocol';
+import { agentContainerName, agentVolumes, itemsOf, meshProxies } from '@letterlock/protocol';
 import { agentContainer, agentVolumesOf, applicationMounts, variablesOf, agentResources } from './agent-container.ts';
 import { injectedStatus, mountedForAnnotation, statusAnnotation, type PodRequest } from './annotations.ts';
 import type { InjectionSettings } from './injection-settings.ts';
+import { keepAgentRunning } from './keep-agent-running.ts';
 import type { Placement } from './place-files.ts';
-import type { Container, EnvironmentVariable, Json, Pod, PodSpec, Volume, VolumeMount } from './pod.ts';
+import type { Container, EnvironmentVariable, Json, JsonObject, Pod, PodSpec, Volume, VolumeMount } from './pod.ts';
 import { isAsWritten } from './as-written.ts';
 import { restartRules } from './restart-rules.ts';
 import { withDerivedKeepers, type TrustedKeepers } from './trusted-keepers.ts';
@@ -48,6 +49,7 @@ export function inject(decided: Injection, settings: InjectionSettings): Pod {
     spec: {
       ...spec,
       containers: spec.containers.map((container) => withMounts(container, injection)),
+      ...addPullSecrets(spec, settings),
       initContainers: initContainersOf(injection, settings),
       securityContext: { ...spec.securityContext, supplementalGroups: groupsOf(spec, settings.filesGroup) },
       volumes: upsert<Volume>(spec.volumes ?? [], agentVolumesOf(request, settings), ({ name }) => name),
@@ -64,6 +66,17 @@ function applyDerivedKeepers(injection: Injection): Injection {
     pod: withDerivedKeepers(pod, keepers.ids),
     request: { ...request, delivery: { ...request.delivery, keepers: keepers.ids } },
   };
+}
+
+/**
+ * Appends the agent's pull secrets to the pod's. The ServiceAccount admission plugin copies the ServiceAccount's pull
+ * secrets only into a pod that has none, but it runs before every webhook, so they are already in the list.
+ * @source https://github.com/kubernetes/kubernetes/blob/v1.36.3/pkg/kubeapiserver/options/plugins.go
+ */
+function addPullSecrets(spec: PodSpec, { imagePullSecrets = [] }: InjectionSettings): JsonObject {
+  const present = itemsOf(spec['imagePullSecrets']) as readonly JsonObject[];
+  const added = [...new Set(imagePullSecrets)].filter((wanted) => present.every(({ name }) => name !== wanted));
+  return added.length === 0 ? {} : { imagePullSecrets: [...present, ...added.map((name) => ({ name }))] };
 }
 
 function defaultContainer({ containers }: PodSpec, placement: Placement): Readonly<Record<string, string>> {
@@ -94,7 +107,7 @@ function initContainersOf(injection: Injection, settings: InjectionSettings): re
   };
   // In-tree admission adds resources and a mount after the first call; to write them away would only bring them back.
   const agent = present !== undefined && isAsWritten(present, written) ? present : written;
-  return others.toSpliced(agentIndex(others, request.order), 0, agent);
+  return others.toSpliced(agentIndex(others, request.order), 0, keepAgentRunning(agent, pod));
 }
 
 function withMounts(container: Container, { request, placement }: Injection): Container {

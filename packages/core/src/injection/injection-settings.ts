@@ -12,6 +12,8 @@ export interface InjectionSettings {
   readonly instanceKey: string | undefined;
   readonly image: string;
   readonly imagePullPolicy: 'Always' | 'IfNotPresent' | 'Never';
+  /** The names of Secrets, in each pod's own namespace, with credentials for pulling the image. */
+  readonly imagePullSecrets?: readonly string[];
   /** Run by the kubelet in the agent's container; ends with 0 once the required files are there, and may wait for that. */
   readonly startupCommand: readonly string[];
   /** Uid of the agent where the pod names none; undefined: the cluster gives it one, and refuses others. Default 65532. */

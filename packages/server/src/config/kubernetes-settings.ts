@@ -49,6 +49,15 @@ export const kubernetesSettings = {
     default: defaultInjectionSettings.imagePullPolicy,
     help: 'When the image of the agent is pulled.',
   },
+  'kubernetes.agent.imagePullSecrets': {
+    ...listOf(readers.objectName),
+    help: "Names of Secrets that are added to the imagePullSecrets of every injected pod. Each must exist in the pod's namespace.",
+  },
+  'kubernetes.agent.restartInPlace': {
+    read: oneOf('auto', 'always', 'never'),
+    default: 'auto',
+    help: 'Whether pods with onUpdate: Restart get the rule that restarts their containers in place, if every node supports it. With auto they do not while Cluster Autoscaler has a node group that can shrink to zero.',
+  },
   'kubernetes.agent.startupCommand': {
     ...listOf(readers.someText),
     least: 1,

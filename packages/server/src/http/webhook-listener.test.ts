@@ -199,6 +199,27 @@ describe('the webhook', () => {
     expect(Buffer.from(response?.patch ?? '', 'base64').toString()).toContain('"/etc/orders"');
   });
 
+  test('mounts a second binding that appears just after the one that the pod waited for', async () => {
+    const waiting = await start();
+    const second = { ...binding, name: 'orders-api', mountPath: '/etc/api' };
+    const states = [[], [binding]];
+    Object.defineProperty(waiting, 'bindings', { get: () => states.shift() ?? [binding, second] });
+    const { response } = read(await send(waiting, { body: JSON.stringify(review(asking)) }));
+    await close(waiting);
+    expect(Buffer.from(response?.patch ?? '', 'base64').toString()).toContain('"/etc/api"');
+  });
+
+  test("refuses a controller's pod until its binding exists", async () => {
+    const ownerReferences = [{ apiVersion: 'apps/v1', kind: 'ReplicaSet', controller: true }];
+    const owned = JSON.stringify(review({ ...asking, metadata: { ...asking.metadata, ownerReferences } }));
+    listening.bindings = [];
+    const refused = read(await send(listening, { path: '/v1/admission/pod?timeout=1s', body: owned }));
+    listening.bindings = [binding];
+    const admitted = read(await send(listening, { body: owned }));
+    expect(refused.response?.status?.message).toContain('binding_missing');
+    expect(admitted.response?.allowed).toBe(true);
+  });
+
   test('looks seldom while it waits where a look takes long: nothing else runs meanwhile', async () => {
     const waiting = await start();
     let looks = 0;

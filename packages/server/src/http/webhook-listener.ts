@@ -33,7 +33,7 @@ export interface WebhookListenerOptions {
   readonly certificate: string;
   readonly key: string;
   /** Read for each review. */
-  readonly world: () => Omit<InjectionWorld, 'isNamespaceAsking'>;
+  readonly world: () => Omit<InjectionWorld, 'isNamespaceAsking' | 'defersUnboundPods'>;
   readonly answered: (outcome: AdmissionOutcome, seconds: number) => void;
   readonly timeouts: ListenerTimeouts;
   readonly log: Logger;
@@ -51,6 +51,8 @@ const headersLimitBytes = 16_384;
 /** How long a binding is waited for that may come in a moment; never more than half of what the API server waits. */
 const patienceMilliseconds = 2000;
 const lookAgainMilliseconds = 50;
+/** How long to wait for further bindings after the awaited one has appeared. */
+const settleMilliseconds = 500;
 /** A pod of two megabytes takes a tenth of a second, in which nothing else runs: it may have so many times as much pause. */
 const restPerLook = 20;
 /** The API server keeps few connections; anybody else has no business here. */
@@ -126,18 +128,26 @@ interface Entry {
   readonly patienceMilliseconds: number;
 }
 
-/** Decides anew, from what is then known, while the answer may change and there is time. */
+/** Repeats the decision with the latest bindings, for as long as it may change and the API server is waiting. */
 async function decide(
   review: AdmissionRequest,
   { isNamespaceAsking, patienceMilliseconds: patience }: Entry,
   { world }: WebhookListenerOptions,
 ): Promise<ReturnType<typeof answerReview>> {
   const until = performance.now() + patience;
-  for (;;) {
+  const answerNow = (): ReturnType<typeof answerReview> =>
+    answerReview(review, { ...world(), isNamespaceAsking, defersUnboundPods: true });
+  for (let hasWaited = false; ; hasWaited = true) {
     const startedAt = performance.now();
-    const answered = answerReview(review, { ...world(), isNamespaceAsking });
+    const answered = answerNow();
     const now = performance.now();
-    if (!mayChangeSoon(review, answered.decision) || now >= until) return answered;
+    if (!mayChangeSoon(review, answered.decision)) {
+      if (!hasWaited) return answered;
+      // The binding has only just appeared. The pod's other bindings are probably in the same release and follow it.
+      await pauseFor(Math.min(settleMilliseconds, patience / 2));
+      return answerNow();
+    }
+    if (now >= until) return answered;
     const rest = Math.max(lookAgainMilliseconds, (now - startedAt) * restPerLook);
     await pauseFor(Math.min(rest, until - now));
   }

@@ -1,23 +1,38 @@
 import { describe, expect, test } from '@jest/globals';
+import { stringify } from 'yaml';
 import { ApiError, type ApiRequest } from './api-client.ts';
-import { createClusterFeatures } from './cluster-features.ts';
+import { createClusterFeatures, type ClusterFeaturesOptions } from './cluster-features.ts';
 
 const able = { status: { declaredFeatures: ['Other', 'RestartAllContainersOnContainerExits'] } };
 
-/** @param nodes - each answer about them, in their order */
-function featuresOf({ nodes = [], version = {} }: { readonly nodes?: readonly unknown[]; readonly version?: unknown }) {
+const autoscalerPath = '/api/v1/namespaces/kube-system/configmaps/cluster-autoscaler-status';
+
+interface Cluster extends Pick<ClusterFeaturesOptions, 'restartInPlace'> {
+  /** The responses to successive requests for the nodes. */
+  readonly nodes?: readonly unknown[];
+  readonly version?: unknown;
+  readonly autoscaler?: unknown;
+}
+
+function featuresOf({ nodes = [], version = {}, autoscaler = new ApiError(404, 'NotFound'), ...options }: Cluster) {
   let asked = 0;
   let nowSeconds = 0;
   const api = {
     ask: async ({ path }: ApiRequest): Promise<unknown> => {
-      if (path !== '/version') asked += 1;
-      const answer = path === '/version' ? version : nodes[asked - 1];
-      if (answer instanceof Error) throw answer;
-      return answer;
+      if (path === '/api/v1/nodes') asked += 1;
+      const response = { '/version': version, '/api/v1/nodes': nodes[asked - 1], [autoscalerPath]: autoscaler }[path];
+      if (response instanceof Error) throw response;
+      return response;
     },
   };
-  const features = createClusterFeatures({ api, monotonicSeconds: () => nowSeconds });
+  const features = createClusterFeatures({ api, monotonicSeconds: () => nowSeconds, ...options });
   return { features, askedForNodes: () => asked, advance: (seconds: number) => void (nowSeconds += seconds) };
+}
+
+/** Builds Cluster Autoscaler's status with one node group for each minimum size. */
+function autoscalerWith(...minSizes: readonly number[]): object {
+  const nodeGroups = minSizes.map((minSize) => ({ name: 'pool', health: { minSize, maxSize: 10 } }));
+  return { data: { status: stringify({ autoscalerStatus: 'Running', nodeGroups }) } };
 }
 
 describe('createClusterFeatures()', () => {
@@ -32,6 +47,22 @@ describe('createClusterFeatures()', () => {
     expect(features.known.canRestartContainers).toBe(false);
     await features.look();
     expect(features.known.canRestartContainers).toBe(can);
+  });
+
+  test.each<[string, boolean, Cluster]>([
+    ['every autoscaled group keeps a node', true, { autoscaler: autoscalerWith(1, 10) }],
+    ['one autoscaled group can shrink to zero', false, { autoscaler: autoscalerWith(1, 0) }],
+    ['the autoscaler lists no groups yet', false, { autoscaler: autoscalerWith() }],
+    ['the older text status keeps a node', true, { autoscaler: { data: { status: '(minSize=1, maxSize=3)' } } }],
+    ["the role does not cover the autoscaler's status", true, { autoscaler: new ApiError(403, 'Forbidden') }],
+    ["the autoscaler's status is unavailable", false, { autoscaler: new ApiError(500, 'InternalError') }],
+    ['the operator overrides the autoscaler', true, { autoscaler: autoscalerWith(0), restartInPlace: 'always' }],
+    ['the operator turns it off', false, { restartInPlace: 'never' }],
+    ['the operator wants it but a node lacks it', false, { nodes: [{ items: [{}] }], restartInPlace: 'always' }],
+  ])('decides about the restart rule when %s: %s', async (_, expected, cluster) => {
+    const { features } = featuresOf({ nodes: [{ items: [able] }], ...cluster });
+    await features.look();
+    expect(features.known.canRestartContainers).toBe(expected);
   });
 
   test('asks for nodes again after a while, or at once after a failure, and keeps what it knew', async () => {

@@ -1,55 +1,69 @@
-/** What the API server and all nodes of the cluster can do, as far as is known: nothing is asked of pods before. @module */
-import { pathOf, type ApiClient } from './api-client.ts';
+/** Detects the features of the API server and the nodes that injected pods may rely on. @module */
+import { ApiError, pathOf, type ApiClient } from './api-client.ts';
 import { listOf, memberOf } from './kubernetes-object.ts';
 
 export interface ClusterFeatures {
   readonly known: {
-    /** Whether a container's end can restart all containers of its pod. */
+    /** Whether new pods may have the rule that restarts all their containers when the agent exits. */
     readonly canRestartContainers: boolean;
-    /** Whether containers can have variables from files. */
+    /** Whether containers can take variables from files. */
     readonly hasFileVariables: boolean;
   };
-  /** Asks again; of the nodes only if their last answer is old. */
+  /** Refreshes `known`. The nodes and the autoscaler are only queried if the last result is old. */
   look(): Promise<void>;
 }
 
+export interface ClusterFeaturesOptions {
+  readonly api: Pick<ApiClient, 'ask'>;
+  /** The setting `kubernetes.agent.restartInPlace`. The default is `auto`. */
+  readonly restartInPlace?: 'auto' | 'always' | 'never';
+  readonly monotonicSeconds: () => number;
+}
+
 /**
- * On by default from Kubernetes 1.36 on. A pod that needs what a node does not declare is never given to that node.
+ * Nodes declare this feature by default from Kubernetes 1.36. The scheduler puts a pod with the restart rule only on a
+ * node that declares it. Cluster Autoscaler simulates the scheduler with a template node, and the template of an empty
+ * node group declares nothing, so such a pod cannot make the group grow from zero.
  * @source https://github.com/kubernetes/enhancements/tree/master/keps/sig-node/5328-node-declared-features
  */
-const restartsContainers = 'RestartAllContainersOnContainerExits';
-/** Nodes come and change slowly, and their objects are large. */
-const nodesEverySeconds = 300;
-/** Of a larger cluster these speak for all. */
-const mostNodes = '500';
-/** On by default from there on. @source https://kubernetes.io/docs/tasks/inject-data-application/define-environment-variable-via-file/ */
+const restartFeature = 'RestartAllContainersOnContainerExits';
+/** Only kube-system counts, because a tenant could create a ConfigMap with this name in its own namespace. */
+const autoscalerStatusPath = pathOf({
+  apiVersion: 'v1',
+  resource: 'configmaps',
+  namespace: 'kube-system',
+  name: 'cluster-autoscaler-status',
+});
+/** Nodes change slowly, and their objects are large. */
+const nodeIntervalSeconds = 300;
+/** In a larger cluster, this many nodes serve as a sample. */
+const maxNodes = '500';
+/**
+ * The first version that enables variables from files by default.
+ * @source https://kubernetes.io/docs/tasks/inject-data-application/define-environment-variable-via-file/
+ */
 const fileVariables = { major: 1, minor: 35 };
 
-export function createClusterFeatures(o: {
-  readonly api: Pick<ApiClient, 'ask'>;
-  readonly monotonicSeconds: () => number;
-}): ClusterFeatures {
+export function createClusterFeatures(options: ClusterFeaturesOptions): ClusterFeatures {
+  const { api, restartInPlace = 'auto', monotonicSeconds } = options;
   const known = { canRestartContainers: false, hasFileVariables: true };
-  let nodesSeenSeconds = -Infinity;
+  let nodesCheckedSeconds = -Infinity;
 
-  async function lookAtNodes(): Promise<void> {
-    if (o.monotonicSeconds() - nodesSeenSeconds < nodesEverySeconds) return;
-    nodesSeenSeconds = o.monotonicSeconds();
+  async function checkRestarts(): Promise<void> {
+    if (restartInPlace === 'never' || monotonicSeconds() - nodesCheckedSeconds < nodeIntervalSeconds) return;
+    nodesCheckedSeconds = monotonicSeconds();
     try {
-      const path = pathOf({ apiVersion: 'v1', resource: 'nodes' });
-      const nodes = listOf(await o.api.ask({ method: 'GET', path, query: { limit: mostNodes } }), 'items');
-      const declares = (node: unknown): boolean =>
-        listOf(node, 'status', 'declaredFeatures').includes(restartsContainers);
-      known.canRestartContainers = nodes.length > 0 && nodes.every(declares);
+      known.canRestartContainers =
+        (await doAllNodesRestart(api)) && (restartInPlace === 'always' || !(await mayScaleFromZero(api)));
     } catch {
-      // What was known stays, and is asked for again at the next look.
-      nodesSeenSeconds = -Infinity;
+      // Keep the last result, and try again at the next refresh.
+      nodesCheckedSeconds = -Infinity;
     }
   }
 
-  /** An API server that does not say its version counts as one that knows them: it refuses what it does not know. */
-  async function lookAtVersion(): Promise<void> {
-    const version = await o.api.ask({ method: 'GET', path: '/version' }).catch(() => undefined);
+  /** An API server that hides its version counts as new enough: it rejects fields that it does not know. */
+  async function checkVersion(): Promise<void> {
+    const version = await api.ask({ method: 'GET', path: '/version' }).catch(() => undefined);
     // An API server that emulates an older version has the features of that version, not those of its binary.
     const isEmulating = memberOf(version, 'emulationMinor') !== undefined;
     const parts = isEmulating ? ['emulationMajor', 'emulationMinor'] : ['major', 'minor'];
@@ -62,7 +76,29 @@ export function createClusterFeatures(o: {
   return {
     known,
     async look() {
-      await Promise.all([lookAtVersion(), lookAtNodes()]);
+      await Promise.all([checkVersion(), checkRestarts()]);
     },
   };
+}
+
+async function doAllNodesRestart(api: Pick<ApiClient, 'ask'>): Promise<boolean> {
+  const path = pathOf({ apiVersion: 'v1', resource: 'nodes' });
+  const nodes = listOf(await api.ask({ method: 'GET', path, query: { limit: maxNodes } }), 'items');
+  return nodes.length > 0 && nodes.every((node) => listOf(node, 'status', 'declaredFeatures').includes(restartFeature));
+}
+
+/** Returns whether Cluster Autoscaler is installed and its status does not rule out an empty node group. */
+async function mayScaleFromZero(api: Pick<ApiClient, 'ask'>): Promise<boolean> {
+  let configMap: unknown;
+  try {
+    configMap = await api.ask({ method: 'GET', path: autoscalerStatusPath });
+  } catch (error) {
+    // A role that was written for an earlier release does not allow this request.
+    if (error instanceof ApiError && (error.status === 404 || error.status === 403)) return false;
+    throw error;
+  }
+  const status = String(memberOf(configMap, 'data', 'status'));
+  // The status is YAML in current versions and free text in older ones. It lists no groups while the autoscaler starts.
+  const minSizes = [...status.matchAll(/\bminSize(?:: |=)(\d+)/g)].map(([, size]) => Number(size));
+  return minSizes.length === 0 || minSizes.includes(0);
 }

@@ -5,22 +5,18 @@
 import {
   isPlacedFor,
   readBinding,
+  selectsPod,
   type Binding,
   type BindingPlace,
   type InjectionWorld,
   type KeptPod,
   type LiveBinding,
   type LiveBindings,
+  type PodSelection,
 } from '@letterlock/core';
-import { agentContainerName, isSelected } from '@letterlock/protocol';
+import { agentContainerName } from '@letterlock/protocol';
 import { listOf, memberOf, type KubernetesObject } from './kubernetes-object.ts';
 import type { ObjectStore } from './object-store.ts';
-
-/** What of a pod a binding selects by, beside its namespace. */
-interface SelectedPod {
-  readonly spec: Readonly<Record<string, unknown>>;
-  readonly metadata?: { readonly labels?: Readonly<Record<string, string>> | undefined } | undefined;
-}
 
 type KnownBinding = LiveBinding & BindingPlace & Pick<Binding, 'podSelector'>;
 
@@ -69,28 +65,17 @@ export function createLiveWorld(o: {
     bindingsOf: (pod) => bindingsIn(pod.metadata.namespace ?? '').filter((binding) => isPodOf(binding, pod)),
     bindingsMissedBy: (pod) => {
       const { namespace = '' } = pod.metadata;
-      return bindingsIn(namespace).filter((binding) => selects(binding, namespace, pod) && !isPodOf(binding, pod));
+      return bindingsIn(namespace).filter((binding) => selectsPod(binding, namespace, pod) && !isPodOf(binding, pod));
     },
     bindingsFor: (namespace, pod) =>
-      o.isListed() ? bindingsIn(namespace).filter((binding) => selects(binding, namespace, pod)) : undefined,
+      o.isListed() ? bindingsIn(namespace).filter((binding) => selectsPod(binding, namespace, pod)) : undefined,
     podsOf: (binding) => [...o.pods.in(binding.namespace)].filter((pod) => isLive(pod) && isPodOf(binding, pod)),
   };
 }
 
 /** Selected, and the files would be seen by those containers alone that may see them. */
-function isPodOf(binding: Pick<KnownBinding, keyof BindingPlace | keyof Selecting>, pod: KeptPod): boolean {
-  return selects(binding, pod.metadata.namespace ?? '', pod) && isPlacedFor(pod, binding);
-}
-
-type Selecting = Pick<Binding, 'namespace' | 'serviceAccountNames' | 'podSelector'>;
-
-function selects(binding: Selecting, namespace: string, { spec, metadata }: SelectedPod): boolean {
-  const name = spec['serviceAccountName'];
-  return (
-    namespace === binding.namespace &&
-    binding.serviceAccountNames.includes(typeof name === 'string' ? name : 'default') &&
-    isSelected(binding.podSelector, metadata?.labels ?? {})
-  );
+function isPodOf(binding: Pick<KnownBinding, keyof BindingPlace | keyof PodSelection>, pod: KeptPod): boolean {
+  return selectsPod(binding, pod.metadata.namespace ?? '', pod) && isPlacedFor(pod, binding);
 }
 
 /** Neither terminates nor has ended. */

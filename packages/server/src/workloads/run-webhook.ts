@@ -68,7 +68,11 @@ export function runWebhook(o: WebhookOptions): RunningWebhook {
   let signedBy: string | undefined;
   let isServing = false;
   let isTrusted = true;
-  const features = createClusterFeatures({ api: o.api, monotonicSeconds: () => clock.monotonicSeconds() });
+  const features = createClusterFeatures({
+    api: o.api,
+    restartInPlace: config.restartInPlace,
+    monotonicSeconds: () => clock.monotonicSeconds(),
+  });
   const files = config.webhook.tls === undefined ? undefined : new TlsFiles(config.webhook.tls, { at: filesAt });
 
   async function serve(material: TlsMaterial): Promise<void> {
