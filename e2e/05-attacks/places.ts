@@ -55,5 +55,10 @@ export function endAgent(world: World, pod: string): void {
   const { spec } = world.read(`-n ${ci} pod ${pod}`) as { readonly spec: { readonly nodeName: string } };
   const command = encodeURIComponent('/nodejs/bin/node -e process.kill(1)');
   const path = `/api/v1/nodes/${spec.nodeName}/proxy/run/${ci}/${pod}/letterlock-agent?cmd=${command}`;
-  world.kubectl(['create', '--raw', path, '-f', '-'], { input: '' });
+  try {
+    world.kubectl(['create', '--raw', path, '-f', '-'], { input: '' });
+  } catch (error) {
+    // When the agent exits before this command does, the runtime kills the command together with the container.
+    if (!(error as Error).message.includes('exited with 137')) throw error;
+  }
 }
