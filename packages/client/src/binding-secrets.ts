@@ -1,6 +1,6 @@
 /** Secrets of a SecretBinding, written from outside a pod or from one without an agent, and read by who holds their key. @module */
 import { decodeSecretMap, secretMapType, type Keyset, type SecretBytes } from '@letterlock/crypto';
-import { bindingPathOf, isProblemError, type EnvelopeHeader } from '@letterlock/protocol';
+import { bindingPathOf, isProblemError, type DeliveryPlan, type EnvelopeHeader } from '@letterlock/protocol';
 import type { Content } from './content-bytes.ts';
 import type { CallOptions, Deadline } from './deadline.ts';
 import { IntegrityError } from './errors.ts';
@@ -8,7 +8,13 @@ import type { IdentityBook } from './identities.ts';
 import { bindingTarget, type LeftOut } from './key-holders.ts';
 import type { NextVersions } from './next-version.ts';
 import { askForReceipt, type Receipt } from './receipts.ts';
-import { encodeBindingSecret, opensOnce, sealBindingSecret, type BindingSecretName } from './seal-binding-secret.ts';
+import {
+  attachSignedPlan,
+  encodeBindingSecret,
+  opensOnce,
+  sealBindingSecret,
+  type BindingSecretName,
+} from './seal-binding-secret.ts';
 import type { ReadSecret, ReadSecretOptions, SecretBook } from './secrets.ts';
 import type { Session } from './session.ts';
 
@@ -22,6 +28,11 @@ export interface WriteBindingSecretOptions extends CallOptions, BindingSecretNam
    * that pod's, as the log of its agent says.
    */
   readonly pod?: Keyset | undefined;
+  /**
+   * With `pod`: the result of `buildDeliveryPlan`. The agent then uses the secret only as the plan says. Pass it
+   * whenever the log line that names the agent's key has `plans: 1`. Older agents cannot use it.
+   */
+  readonly plan?: DeliveryPlan | undefined;
   /** Must be higher than the latest. Default: the next, whatever the latest is. What opens once has no versions. */
   readonly ver?: number | undefined;
 }
@@ -65,7 +76,9 @@ export async function writeBindingSecret(
   if (isOnce && ver !== undefined) {
     throw new RangeError(`Cannot write version ${ver}: ${secret} opens once, and has no versions`);
   }
-  using content = encodeBindingSecret(to, secret, values);
+  using map = encodeBindingSecret(to, secret, values);
+  using planned = attachSignedPlan(options, map, writer);
+  const content = planned ?? map;
   const store = async (version: number): Promise<WrittenBindingSecret> => {
     const iat = await session.serverSeconds(deadline);
     const { envelope, header, eh } = await sealBindingSecret(options, { to, content, writer, ver: version, iat });

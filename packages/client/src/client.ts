@@ -223,8 +223,11 @@ export class LetterlockClient implements Disposable {
   }
 
   /** Pods that wait for a keeper of a binding, for its keepers. @throws 'denied', IntegrityError */
-  async keyRequests(binding: BindingPlace, options?: CallOptions): Promise<readonly keeping.KeyRequest[]> {
-    return keeping.keyRequests(this.#session, binding, new Deadline(options));
+  async keyRequests(
+    binding: BindingPlace,
+    options?: keeping.KeyRequestsOptions,
+  ): Promise<readonly keeping.KeyRequest[]> {
+    return keeping.keyRequests(this.#session, binding, options, new Deadline(options));
   }
 
   /** Opens the file key of a secret's latest version, never one below the highest that was seen. @throws 'not_found', 'gone', IntegrityError */
@@ -232,7 +235,11 @@ export class LetterlockClient implements Disposable {
     return keeping.readFileKey(this.#secrets, secret, new Deadline(options));
   }
 
-  /** Encrypts file keys to a pod's key and stores them for it. @throws 'conflict' for another key of the pod or a newer version, 'not_found' for a pod that is gone */
+  /**
+   * Encrypts file keys to a pod's key, signs the plan if there is one, and stores both for the pod.
+   * @throws 'conflict' or 'not_found' if the pod is gone or has another key, or the version is gone. 'denied' if the pod
+   * does not trust this keeper. 'unavailable' if the server is too old to carry a plan.
+   */
   async passKeys(options: keeping.PassKeysOptions): Promise<void> {
     return keeping.passKeys(this.#session, options, new Deadline(options));
   }

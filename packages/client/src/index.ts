@@ -1,6 +1,14 @@
 /** The TypeScript SDK of Letterlock. @module */
 export { SecretBytes, type Keyset, type OpeningKey, type SigningKey } from '@letterlock/crypto';
-export { isProblemError, type Envelope, type Evidence, type Grant, type ProblemCode } from '@letterlock/protocol';
+export {
+  buildDeliveryPlan,
+  isProblemError,
+  type DeliveryPlan,
+  type Envelope,
+  type Evidence,
+  type Grant,
+  type ProblemCode,
+} from '@letterlock/protocol';
 export { endpointsOf, parseAddress, type ServerAddress, type ServiceAddress, type SharedOrigin } from './address.ts';
 export type { OperationOutcome, RunningOperation } from './administration.ts';
 export { LetterlockClient } from './client.ts';
@@ -38,7 +46,7 @@ export {
 export { inspectServer, type ServerInspection, type State } from './inspect-server.ts';
 export { formatKeyFile, KeyFileError, parseKeyFile, type KeyFile, type KeyFileFailure } from './key-file.ts';
 export type { BindingKey, BindingPlace, BindingTarget, KeyHolders, LeftOut } from './key-holders.ts';
-export type { FileKey, KeyRequest, PassKeysOptions, RefuseKeysOptions } from './keeping.ts';
+export type { FileKey, KeyRequest, KeyRequestsOptions, PassKeysOptions, RefuseKeysOptions } from './keeping.ts';
 export type { GrantsOptions } from './list-grants.ts';
 export { storeNext, type NextVersionOptions } from './next-version.ts';
 export type { Claim, OpenedWrap, OpenOptions } from './open-wrap.ts';

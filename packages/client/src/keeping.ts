@@ -1,62 +1,98 @@
-/** What a keeper does (docs/protocol.md#53-keepers): sees which pods wait, opens file keys, and passes them on. @module */
-import { sealKeeperSlot, verifyKeyset, type Keyset, type SecretBytes } from '@letterlock/crypto';
-import { bindingPathOf, type EnvelopeHeader, type KeeperRefusal } from '@letterlock/protocol';
+/**
+ * The calls that a keeper makes (docs/protocol.md#53-keepers): it lists the waiting pods, opens file keys, and passes
+ * them to the pods together with a signed delivery plan.
+ * @module
+ */
+import { sealKeeperSlot, signDeliveryPlan, verifyKeyset, type Keyset, type SecretBytes } from '@letterlock/crypto';
+import {
+  bindingPathOf,
+  createPlanRequirement,
+  ProblemError,
+  type DeliveryPlan,
+  type EnvelopeHeader,
+  type KeeperRefusal,
+  type KeyRequestsResponse,
+} from '@letterlock/protocol';
 import type { CallOptions, Deadline } from './deadline.ts';
 import { integrityOf } from './errors.ts';
 import type { BindingPlace } from './key-holders.ts';
-import type { BindingSecretName } from './seal-binding-secret.ts';
+import { requirePlanOf, type BindingSecretName } from './seal-binding-secret.ts';
 import type { SecretBook } from './secrets.ts';
-import { ask } from './ask.ts';
+import { ask, askIfSupported } from './ask.ts';
 import type { Session } from './session.ts';
 
-/** A pod that cannot open the latest version of these secrets, as the service says. */
+/** A pod that waits for keys or for a plan, according to the service. Nothing in it has been verified. */
 export interface KeyRequest {
   readonly pod: { readonly uid: string; readonly name: string; readonly serviceAccount: string };
-  /** Of the pod's agent, if the service is right: the agent's log names its `id`. */
+  /** The keyset of the pod's agent. Confirm that the agent's log names its `id`. */
   readonly keyset: Keyset;
+  /** The secrets whose latest version the pod cannot open. */
   readonly secrets: readonly { readonly name: string; readonly ver: number }[];
-  /** Secrets that open once, which a writer encrypts to this very pod. */
+  /** The secrets that open once, which a writer encrypts directly to this pod. */
   readonly once: readonly string[];
+  /** True if the pod has no plan for the binding's current generation. Set only when you ask with `plans: true`. */
+  readonly needsPlan?: boolean;
 }
 
-/** The key that opens one version; disposing of it erases it. */
+export interface KeyRequestsOptions extends CallOptions {
+  /** Also lists the pods that need a delivery plan. Set it if you pass `plan` to `passKeys`. */
+  readonly plans?: boolean | undefined;
+}
+
+/** The key that opens one version. Disposing of it erases it. */
 export interface FileKey extends Disposable {
-  /** Name of the secret in its binding. */
+  /** The name of the secret in its binding. */
   readonly secret: string;
   readonly ver: number;
   readonly bytes: SecretBytes;
   readonly envelopeHash: string;
-  /** As its writer signed it: `wrt` is the writer's id. */
+  /** The header that the writer signed. `wrt` is the writer's id. */
   readonly header: EnvelopeHeader;
 }
 
 export interface PassKeysOptions extends CallOptions, BindingPlace {
-  /** Whom you have made sure of: the service alone says whose key it is. */
+  /** A request whose pod and key you have verified through the API server. */
   readonly to: KeyRequest;
-  /** Of the latest versions. */
+  /** The keys to pass. The list may be empty if there is a plan. */
   readonly keys: readonly FileKey[];
+  /**
+   * The result of `buildDeliveryPlan`. The agent then uses these keys only as the plan says. Pass it whenever the log
+   * line that names the agent's key has `plans: 1`, whatever the service reports. Older agents cannot use it.
+   */
+  readonly plan?: DeliveryPlan | undefined;
 }
 
 export interface RefuseKeysOptions extends CallOptions, BindingPlace {
   readonly to: KeyRequest;
-  /** Shown to whoever asks why the pod waits. */
+  /** The reason that the pod's status and events show. */
   readonly reason: KeeperRefusal;
 }
 
 export async function keyRequests(
   session: Session,
   binding: BindingPlace,
+  options: KeyRequestsOptions | undefined,
   deadline: Deadline,
 ): Promise<readonly KeyRequest[]> {
   const { value } = await ask(session, { route: 'keyRequests', segments: segmentsOf(binding) }, deadline);
-  return integrityOf('key request', async () =>
-    value.items.map(({ uid, name, sa, keyset, secrets, once = [] }) => ({
-      pod: { uid, name, serviceAccount: sa },
-      keyset: verifyKeyset(keyset),
-      secrets,
-      once,
-    })),
-  );
+  return integrityOf('key request', async () => {
+    const requests = value.items.map(readRequest);
+    if (options?.plans !== true) return requests;
+    const byAgent = new Map(requests.map((request) => [nameAgent(request), request]));
+    for (const item of value.plans ?? []) {
+      const request = readRequest({ ...item, secrets: [] });
+      byAgent.set(nameAgent(request), { ...(byAgent.get(nameAgent(request)) ?? request), needsPlan: true });
+    }
+    return [...byAgent.values()];
+  });
+}
+
+function readRequest({ uid, name, sa, keyset, secrets, once = [] }: KeyRequestsResponse['items'][number]): KeyRequest {
+  return { pod: { uid, name, serviceAccount: sa }, keyset: verifyKeyset(keyset), secrets, once };
+}
+
+function nameAgent({ pod, keyset }: KeyRequest): string {
+  return `${pod.uid} ${keyset.id}`;
 }
 
 export async function readFileKey(
@@ -70,16 +106,26 @@ export async function readFileKey(
 }
 
 export async function passKeys(session: Session, options: PassKeysOptions, deadline: Deadline): Promise<void> {
-  const { to, keys } = options;
+  const { to, keys, plan } = options;
   const { signingKey: keeper } = session.requireIdentity();
+  if (plan !== undefined) requirePlanOf(options, plan);
+  const requirement = plan === undefined ? undefined : createPlanRequirement(plan, keeper.thumbprint);
   const atSeconds = await session.serverSeconds(deadline);
   const slots = keys.map(({ secret, ver, bytes, envelopeHash }) => ({
     secret,
-    slot: sealKeeperSlot({ fileKey: bytes, envelopeHash, to: to.keyset, keeper, atSeconds }),
+    slot: sealKeeperSlot({ fileKey: bytes, envelopeHash, to: to.keyset, keeper, atSeconds, requirement }),
     ver,
   }));
-  const body = { slots, uid: to.pod.uid };
-  await ask(session, { route: 'passKeys', segments: segmentsOf(options), body }, deadline);
+  const segments = segmentsOf(options);
+  if (plan === undefined) {
+    await ask(session, { route: 'passKeys', segments, body: { slots, uid: to.pod.uid } }, deadline);
+    return;
+  }
+  const body = { plan: signDeliveryPlan({ plan, receiver: to.keyset.id, signer: keeper }), slots, uid: to.pod.uid };
+  if ((await askIfSupported(session, { route: 'passPlan', segments, body }, deadline)) !== undefined) return;
+  // Passing the keys without the plan instead would let a compromised service switch plans off.
+  const detail = `Cannot pass keys to ${to.pod.name}: its agent needs a delivery plan, and this server is too old to carry one. Finish upgrading the service, or recreate the pod if the service was rolled back`;
+  throw new ProblemError('unavailable', { reason: 'plans_not_supported', detail });
 }
 
 export async function refuseKeys(session: Session, options: RefuseKeysOptions, deadline: Deadline): Promise<void> {

@@ -226,6 +226,10 @@ export const fileKeys = arrayOf(
     (value) => isObject(value) && has('secret', 'ver', 'envelopeHash')(value) && secretBytes.accepts(value['bytes']),
   ),
 );
+export const deliveryPlan = kind(
+  'a plan that buildDeliveryPlan returned',
+  (value) => isObject(value) && has('namespace', 'binding', 'generation', 'delivery', 'keepers', 'secrets')(value),
+);
 export const clusterKeys = arrayOf(
   'an array of keys of the cluster',
   kind(

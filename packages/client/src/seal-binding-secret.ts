@@ -1,13 +1,15 @@
 /** Sealing a secret of a SecretBinding, without a network: the same for who writes from outside and for a pod's agent. @module */
 import {
+  attachPlan,
   encodeContent,
   encodeSecretMap,
   isSecretMapKey,
   SecretBytes,
   sealEnvelope,
   secretMapType,
+  signDeliveryPlan,
 } from '@letterlock/crypto';
-import { bindingPathOf, lifetimes, limits, ProblemError } from '@letterlock/protocol';
+import { bindingPathOf, lifetimes, limits, ProblemError, type DeliveryPlan } from '@letterlock/protocol';
 import { checkArguments } from './check-arguments.ts';
 import { borrowBytes, type Content } from './content-bytes.ts';
 import type { Identity } from './identity.ts';
@@ -64,6 +66,40 @@ function requireKeys(secret: string, demanded: readonly string[], given: readonl
   ];
   const detail = `Cannot write ${secret}: its binding demands exactly the keys ${demanded.join(', ')}, got ${faults.join(' and ')}`;
   throw new ProblemError('bad_request', { reason: 'keys_differ', detail });
+}
+
+/** @throws RangeError if the plan describes a different binding. */
+export function requirePlanOf({ namespace, binding }: Omit<BindingSecretName, 'secret'>, plan: DeliveryPlan): void {
+  if (plan.namespace === namespace && plan.binding === binding) return;
+  throw new RangeError(`Cannot use the plan of ${plan.namespace}/${plan.binding} for ${namespace}/${binding}`);
+}
+
+/**
+ * Signs the plan for the one pod that a secret is written to, and attaches it to the content.
+ * @returns The content to encrypt, which the caller disposes of. Undefined if there is no plan.
+ * @throws RangeError if the plan does not fit the write, 'too_large'
+ */
+export function attachSignedPlan(
+  write: BindingSecretName & {
+    readonly pod?: { readonly id: string } | undefined;
+    readonly plan?: DeliveryPlan | undefined;
+  },
+  content: SecretBytes,
+  writer: Identity,
+): SecretBytes | undefined {
+  const { secret, pod, plan } = write;
+  if (plan === undefined) return undefined;
+  if (pod === undefined) throw new RangeError('Cannot write with a plan: "pod" must name the pod that it is for');
+  requirePlanOf(write, plan);
+  if (!plan.secrets.some(({ name, opens }) => name === secret && opens === 'Once')) {
+    throw new RangeError(`Cannot write to one pod: the plan has no secret ${secret} that opens once`);
+  }
+  const planned = attachPlan(content, signDeliveryPlan({ plan, receiver: pod.id, signer: writer.signingKey }));
+  const { lengthBytes } = planned;
+  if (lengthBytes <= limits.contentBytes) return planned;
+  planned[Symbol.dispose]();
+  const detail = `Cannot write ${secret}: its encoded values and the binding's signed plan have ${lengthBytes} bytes together, and the limit is ${limits.contentBytes}. Shorten the values or the binding's templates`;
+  throw new ProblemError('too_large', { reason: 'TooLarge', detail });
 }
 
 function needsPod(secret: string): ProblemError {

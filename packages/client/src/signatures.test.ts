@@ -35,6 +35,7 @@ const jws = identity.keyset!;
 const { envelope } = await sdk.sealWrap({ path: 'a', content: 'x', to: keyset, writer: identity, iat: 1 });
 const keyRequest = { pod: { uid: 'uid' }, keyset };
 const fileKey = { secret: 'db', ver: 1, envelopeHash: identity.id, bytes: SecretBytes.random(32) };
+const plan = { namespace: 'shop', binding: 'orders-db', generation: 1, delivery: {}, keepers: [], secrets: [] };
 const target = { key: keyset.enc, recipients: [], once: [] };
 const badText = [tooLong, `${marker}\ud83d`];
 
@@ -90,6 +91,7 @@ const examples = new Map<string, readonly unknown[]>(
       [kinds.keyRequest, keyRequest, {}, keyRequest.pod],
       [kinds.keyRequestWithKeyset, keyRequest, { pod: keyRequest.pod }],
       [kinds.fileKeys, [fileKey], [fileKey.bytes], [{ ...fileKey, bytes: marker }]],
+      [kinds.deliveryPlan, plan, { metadata: {}, spec: {} }, marker],
       [kinds.clusterKeys, [], [keyset.sig.jwk]],
       [kinds.bindingSecrets, [{ name: 'db', keys: ['user'] }], [marker], [{ name: 'db' }]],
       [kinds.onceSecrets, [{ name: 'db', ttl: 60 }], [marker]],

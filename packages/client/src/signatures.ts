@@ -9,8 +9,8 @@ import type * as Sdk from './index.ts';
 import * as kinds from './kinds.ts';
 import { nullable, optional, options, type Kind } from './kinds.ts';
 
-/** Takes any value: that is what it is for. */
-type Undemanding = 'isProblemError';
+/** Functions that accept any value and examine it themselves. */
+type Undemanding = 'isProblemError' | 'buildDeliveryPlan';
 type FunctionName = {
   [Name in keyof typeof Sdk]: (typeof Sdk)[Name] extends abstract new (...given: never) => unknown
     ? never
@@ -130,6 +130,7 @@ export const methods: Readonly<Record<MethodName, Signature>> = {
     options: options<Sdk.WriteBindingSecretOptions>({
       ...call,
       ...place,
+      plan: optional(kinds.deliveryPlan),
       pod: optional(keyset),
       to: optional(kinds.identityIds),
       values: kinds.values,
@@ -138,7 +139,10 @@ export const methods: Readonly<Record<MethodName, Signature>> = {
   },
   readBindingSecret: { options: options<Sdk.ReadBindingSecretOptions>({ ...call, ...place, ...reading }) },
   registerTokenWriter: { token, options: callOptions },
-  keyRequests: { binding: options<Sdk.BindingPlace>(ofBinding), options: callOptions },
+  keyRequests: {
+    binding: options<Sdk.BindingPlace>(ofBinding),
+    options: optional(options<Sdk.KeyRequestsOptions>({ ...call, plans: optional(kinds.flag) })),
+  },
   readFileKey: { secret: options<Sdk.BindingSecretName>(place), options: callOptions },
   passKeys: {
     options: options<Sdk.PassKeysOptions>({
@@ -146,6 +150,7 @@ export const methods: Readonly<Record<MethodName, Signature>> = {
       ...ofBinding,
       to: kinds.keyRequestWithKeyset,
       keys: kinds.fileKeys,
+      plan: optional(kinds.deliveryPlan),
     }),
   },
   refuseKeys: {

@@ -34,6 +34,7 @@ import {
 import { hash43 } from './bytes.ts';
 import { signCheckpoint, verifyCheckpoint } from './checkpoint.ts';
 import { openDelivery } from './delivery.ts';
+import { readDeliveryPlan, signDeliveryPlan } from './delivery-plan.ts';
 import { readEnvelope, verifyEnvelope } from './envelope.ts';
 import { openJws, signJws, verifyJws } from './jws.ts';
 import { readKeeperSlot, sealKeeperSlot } from './keeper-slot.ts';
@@ -90,6 +91,22 @@ const objects: Readonly<Record<Typ, string>> = {
     keeper: signer,
     atSeconds: 1,
   }),
+  [typ.plan]: signDeliveryPlan({
+    plan: {
+      namespace: 'a',
+      binding: 'b',
+      uid: 'c',
+      created: 1,
+      generation: 1,
+      delivery: {},
+      keepers: [],
+      pod_written: [],
+      secrets: [{ name: 'db', keys: [], opens: 'Once' }],
+      writers: [],
+    },
+    receiver: hash,
+    signer,
+  }),
   [typ.bundle]: signBundle(signer, { certs: ['AAAA'], exp: 2, iat: 1, past: [], seq: 1 }),
   [typ.checkpoint]: signCheckpoint(signer, { au: [['AAAAAAAAAAA', 1, hash]], n: 1, rev: 1, t: 1 }),
   [typ.slot]: await sealJwe({ typ: typ.slot, to: enc, header: { eh: sealed.eh }, plaintext: share.expose() }),
@@ -130,6 +147,7 @@ const verifiers: Readonly<Record<Typ, (compact: string) => unknown>> = {
   [typ.peer]: (compact) => openPeer(compact, verifier),
   [typ.bindingKey]: (compact) => openBindingKey(compact, verifier, { nowSeconds: 1, bnd: 'a/b' }),
   [typ.keeperSlot]: (compact) => readKeeperSlot(compact),
+  [typ.plan]: (compact) => readDeliveryPlan(compact),
   [typ.bundle]: (compact) => openBundle(compact, verifier, { nowSeconds: 1, leastSeq: 1 }),
   [typ.checkpoint]: (compact) => verifyCheckpoint(compact, verifier),
   [typ.slot]: (compact) => openJwe(compact, { typ: typ.slot, key: encryption }),
@@ -156,7 +174,7 @@ async function accepts(wanted: Typ, compact: string): Promise<boolean> {
 describe('the typ keeps objects apart', () => {
   test('the matrix holds every type of the registry', () => {
     expect(typs.toSorted()).toEqual(Object.values(typ).toSorted());
-    expect(new Set(Object.values(typ)).size).toBe(21);
+    expect(new Set(Object.values(typ)).size).toBe(22);
   });
 
   test.each(typs.flatMap((given) => typs.map((wanted) => ({ given, wanted }))))(

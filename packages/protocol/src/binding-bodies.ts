@@ -2,7 +2,7 @@
 import { secretKey, secretName } from './agent-contract.ts';
 import { onceSecret } from './claims.ts';
 import { limits } from './limits.ts';
-import { about, answer, array, integer, object, oneOf, optional, text } from './shape.ts';
+import { about, answer, array, boolean, integer, jws, object, oneOf, optional, text } from './shape.ts';
 import { identityId, keyset, shortJws } from './signed-documents.ts';
 
 /** The signed statement, and, where the binding is known, which keys a writer must supply of each secret. */
@@ -21,29 +21,48 @@ export type KeyHolder = (typeof keyHolders)[number];
  */
 export const bindingResponse = answer({
   held: oneOf(...keyHolders),
-  holders: array(answer({ id: identityId, keyset: optional(keyset) }), limits.slotsPerEnvelope),
+  holders: array(
+    answer({
+      id: identityId,
+      keyset: optional(keyset),
+      running: optional(about('Whether this keeper has polled the binding in the last 30 seconds', boolean)),
+    }),
+    limits.slotsPerEnvelope,
+  ),
   once: optional(array(onceSecret, 64, 1)),
   secrets: optional(array(answer({ keys: array(secretKey, limits.keysPerSecret, 1), name: secretName }), 64, 1)),
 });
 export type BindingResponse = ReturnType<typeof bindingResponse>;
 
 const podUid = text(36, '5d2f0c6e-0d1f-4c2a-9a55-0d5d4c7c1a11');
+const waitingPod = {
+  keyset,
+  name: about('Of the pod', text(253, 'orders-7c9d')),
+  sa: about('Its ServiceAccount', text(253, 'orders')),
+  uid: podUid,
+};
 /** Pods of a binding that have no key to the latest version of these secrets. */
 export const keyRequestsResponse = answer({
   items: array(
     answer({
-      keyset,
-      name: about('Of the pod', text(253, 'orders-7c9d')),
+      ...waitingPod,
       once: optional(array(about('Opens once, and is to be written to this very pod', secretName), 64, 1)),
-      sa: about('Its ServiceAccount', text(253, 'orders')),
       secrets: array(answer({ name: secretName, ver: integer(1) }), 64),
-      uid: podUid,
     }),
     limits.keyRequestsPerAnswer,
   ),
+  plans: optional(
+    about(
+      'Pods without a plan for the current generation of the binding, then waiting pods that do not trust the caller',
+      array(answer(waitingPod), limits.keyRequestsPerAnswer),
+    ),
+  ),
 });
 export type KeyRequestsResponse = ReturnType<typeof keyRequestsResponse>;
-/** Why a keeper passes no key on to a pod. */
+/**
+ * Why a keeper passes no key to a pod. Do not add to this list: older servers refuse an unknown reason, both in a
+ * request and in the records that they share with newer replicas. The keeper's own log gives the details.
+ */
 export const keeperRefusals = [
   'pod_gone',
   'pod_not_selected',
@@ -57,10 +76,18 @@ export const keeperRefusals = [
   'writer_not_listed',
 ] as const;
 export type KeeperRefusal = (typeof keeperRefusals)[number];
+const passedSlots = array(object({ secret: secretName, slot: shortJws('letterlock-kslot+jws'), ver: integer(1) }), 64);
 /** To one pod. With `refused` there are no slots. */
 export const passKeysRequest = object({
   refused: optional(oneOf(...keeperRefusals)),
-  slots: array(object({ secret: secretName, slot: shortJws('letterlock-kslot+jws'), ver: integer(1) }), 64),
+  slots: passedSlots,
   uid: podUid,
 });
 export type PassKeysRequest = ReturnType<typeof passKeysRequest>;
+/** A signed delivery plan for one pod, with the keys that the pod may use according to it. */
+export const passPlanRequest = object({
+  plan: about('letterlock-plan+jws', jws(limits.planCharacters)),
+  slots: passedSlots,
+  uid: podUid,
+});
+export type PassPlanRequest = ReturnType<typeof passPlanRequest>;

@@ -7,6 +7,7 @@ import { ProblemError } from './problems.ts';
 import {
   array,
   base64url,
+  described,
   hash,
   identifier,
   integer,
@@ -99,7 +100,7 @@ export type EnvelopeHeader = ReturnType<typeof headerShape>;
 export type OnceHeader = EnvelopeHeader & { readonly kind: 'once'; readonly exp: number; readonly win: number };
 
 /** The envelope's header: members that belong together are checked here. @throws 'bad_encoding', 'bad_envelope' */
-export const envelopeHeader: Reader<EnvelopeHeader> = (value, at) => {
+export const envelopeHeader: Reader<EnvelopeHeader> = described(headerShape.schema!, (value, at) => {
   const header = headerShape(value, at);
   const { kind, mode, rcp, exp, iat, win, ver, bnd } = header;
   const once = kind === 'once';
@@ -113,7 +114,7 @@ export const envelopeHeader: Reader<EnvelopeHeader> = (value, at) => {
     new Set(rcp).size === rcp.length;
   if (!isRight) throw new ProblemError('bad_envelope', { reason: 'envelope_header_combination' });
   return header;
-};
+});
 
 const stateOfWrap = oneOf('STORED', 'CLAIMED', 'OPENED', 'BURNED', 'EXPIRED', 'REVOKED', 'DESTROYED');
 export type WrapStateName = 'STORED' | 'CLAIMED' | 'OPENED' | 'BURNED' | 'EXPIRED' | 'REVOKED';

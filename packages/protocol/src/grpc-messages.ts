@@ -50,10 +50,12 @@ export interface WatchEvent {
   readonly awaitsKey?: boolean;
   /** The binding's `onUpdate` is Restart. An agent of an earlier release refuses that action in `delivery`, and passes over this. */
   readonly restarts?: boolean;
+  /** A signed delivery plan for `binding`. Such an event names no secret, and only agents that ask for plans get it. */
+  readonly plan?: string;
 }
 
 export function encodeEvent(event: WatchEvent): Uint8Array {
-  const { binding, secret, version, delivery, wrap, keys, awaitsKey, restarts } = event;
+  const { binding, secret, version, delivery, wrap, keys, awaitsKey, restarts, plan } = event;
   return concatBytes([
     ...(binding === '' ? [] : [field(1, encodeUtf8(binding))]),
     ...(secret === '' ? [] : [field(2, encodeUtf8(secret))]),
@@ -63,6 +65,7 @@ export function encodeEvent(event: WatchEvent): Uint8Array {
     ...keys.map((key) => field(6, encodeUtf8(key))),
     ...(awaitsKey === true ? [Uint8Array.of((7 << 3) | varintType, 1)] : []),
     ...(restarts === true ? [Uint8Array.of((8 << 3) | varintType, 1)] : []),
+    ...(plan === undefined ? [] : [field(9, encodeUtf8(plan))]),
   ]);
 }
 
@@ -83,6 +86,7 @@ export function decodeEvent(message: Uint8Array): WatchEvent {
     }),
     ...(fields.get(7)?.at(-1) === 1 ? { awaitsKey: true } : {}),
     ...(fields.get(8)?.at(-1) === 1 ? { restarts: true } : {}),
+    ...(fields.has(9) ? { plan: textOf(fields, 9) } : {}),
   };
 }
 

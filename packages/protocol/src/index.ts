@@ -7,6 +7,7 @@ export * from './binding-bodies.ts';
 export * from './bodies.ts';
 export * from './claims.ts';
 export * from './concat-bytes.ts';
+export * from './delivery-plan.ts';
 export * from './escape-json.ts';
 export * from './kubernetes-json.ts';
 export * from './file-readers.ts';

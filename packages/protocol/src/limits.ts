@@ -15,6 +15,8 @@ export const limits = {
   slotsPerEnvelope: 16,
   /** Pods whose requests for keys one answer names. */
   keyRequestsPerAnswer: 100,
+  /** A signed delivery plan. It fits into one request together with a slot for each secret of its binding. */
+  planCharacters: 655_360,
   keysPerSecret: 64,
   secretPathBytes: 256,
   secretPathSegments: 16,
@@ -93,6 +95,8 @@ export const headerNames = {
   writerToken: 'letterlock-writer-token',
   /** `connection`: the proof of this request is to stand for those of later ones. The answer names the identity. */
   signIn: 'letterlock-sign-in',
+  /** On an agent's Watch call: the version of delivery plans that the agent enforces. */
+  plans: 'letterlock-plans',
 } as const;
 
 /** TLS exporter of the channel binding. @source RFC 9266 §4.2 */

@@ -24,6 +24,7 @@ export const typ = {
   transcript: 'letterlock-transcript+jws',
   bindingKey: 'letterlock-bk+jws',
   keeperSlot: 'letterlock-kslot+jws',
+  plan: 'letterlock-plan+jws',
   bundle: 'letterlock-bundle+jws',
   checkpoint: 'letterlock-ckpt+jws',
 } as const;

@@ -2,7 +2,7 @@ import { describe, expect, test } from '@jest/globals';
 import type { RecordKind } from '../store/index.ts';
 import { FakeBarrier } from '../store/testing/fake-barrier.ts';
 import { makeParty } from '../wraps/testing/wrap-world.ts';
-import { deliveries, podSecretOf, type PodSecret, getKeeperSlot, keeperSlots, keyRequests } from './delivery-record.ts';
+import { deliveries, podSecretOf, type PodSecret, keeperSlots, keyRequests } from './delivery-record.ts';
 
 const { id: kid, keyset } = makeParty();
 const at = 1_800_000_000;
@@ -33,17 +33,16 @@ function checkPlaces<T extends PodSecret>(name: string, kind: RecordKind<PodSecr
   });
 }
 
-describe('getKeeperSlot()', () => {
-  test('reads the slot of a pod for a secret of a binding', () => {
-    const key = keeperSlots.keyOf(barrier, podSecretOf('k8s/shop/orders-db/db', uid)!);
-    expect(getKeeperSlot(barrier, 'k8s/shop/orders-db/db', uid)).toEqual([{ do: 'get', key }]);
+describe('podSecretOf()', () => {
+  test('names the record of a pod for a secret of a binding', () => {
+    expect(podSecretOf('k8s/shop/orders-db/db', uid)).toEqual({ ns: 'shop', binding: 'orders-db', secret: 'db', uid });
   });
 
   test.each([
-    { why: 'who is no pod', path: 'k8s/shop/orders-db/db', podUid: undefined },
-    { why: 'a path that is no binding’s', path: 'team/db', podUid: uid },
+    { why: 'a caller that is not a pod', path: 'k8s/shop/orders-db/db', podUid: undefined },
+    { why: 'a path outside any binding', path: 'team/db', podUid: uid },
     { why: 'a whole binding', path: 'k8s/shop/orders-db', podUid: uid },
-  ])('reads nothing for $why', ({ path, podUid }) => {
-    expect(getKeeperSlot(barrier, path, podUid)).toEqual([]);
+  ])('returns undefined for $why', ({ path, podUid }) => {
+    expect(podSecretOf(path, podUid)).toBeUndefined();
   });
 });

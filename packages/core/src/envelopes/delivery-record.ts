@@ -107,9 +107,3 @@ const keeperSlot = object({
 });
 export type KeeperSlot = ReturnType<typeof keeperSlot>;
 export const keeperSlots = new RecordKind('kslot', keeperSlot, nameOfPodSecret);
-
-/** Reads it with the version; nothing for who is no pod. */
-export function getKeeperSlot(barrier: Barrier, path: string, podUid: string | undefined): readonly Operation[] {
-  const wanted = podSecretOf(path, podUid);
-  return wanted === undefined ? [] : [{ do: 'get', key: keeperSlots.keyOf(barrier, wanted) }];
-}

@@ -19,11 +19,15 @@ export interface LiveBindings {
   bindingOf(namespace: string, name: string): LiveBinding | undefined;
   /** All of a namespace, by the same rule. */
   bindingsIn(namespace: string): readonly LiveBinding[];
+  /** Returns the keepers that a pod's agent is configured to trust, or undefined if the pod has no such list. */
+  keepersTrustedBy?(podUid: string): readonly string[] | undefined;
 }
 
 export interface LiveBinding {
   readonly namespace: string;
   readonly name: string;
+  readonly uid: string;
+  readonly generation: number;
   readonly keyHeldBy: KeyHolder;
   /** Whom writers encrypt to: keepers, who pass the key on to pods, or readers. Default: nobody, since the service holds the key. */
   readonly holders?: readonly KeyHolderIdentity[];

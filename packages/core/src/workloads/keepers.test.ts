@@ -37,7 +37,16 @@ beforeEach(async () => {
   world.awaitingKeyset = (path, id) => keepers.awaitingKeyset(path, id);
   // Each call looks again: the pause between looks has always passed.
   const moving = (): number => (milliseconds += 1000);
-  keepers = new Keepers({ store, barrier, audit, clock, trustDomain, versions, milliseconds: moving });
+  keepers = new Keepers({
+    store,
+    barrier,
+    audit,
+    clock,
+    trustDomain,
+    versions,
+    bindings: world.bindings,
+    milliseconds: moving,
+  });
   await enrol(readerPod);
 });
 
@@ -52,8 +61,9 @@ const write = async (ver = 1): Promise<void> => {
   const change = { mode: 'e2e', rcp: [`k:${keeper.id}`], to: [publicOfOpening(keeper.enc)], ver } as const;
   await world.write(await world.make({ ...change, content: `version ${ver}` }));
 };
-const hasKey = (pod: Party = readerPod, ver = 1): Promise<boolean> =>
-  keepers.hasKey(world.permit<'secret.read'>({ act: 'secret.read', path: secretPath }, pod), ver);
+const toRead = (pod: Party = readerPod) => world.permit<'secret.read'>({ act: 'secret.read', path: secretPath }, pod);
+const hasKey = async (pod: Party = readerPod, ver = 1): Promise<boolean> =>
+  (await keepers.findReadableVersion(toRead(pod), ver)) === ver;
 const permission = () => world.permit<'key.pass'>({ act: 'key.pass', path: `k8s/${bnd}` }, keeper, asPerson);
 const requests = () => {
   const action = { act: 'secret.list', path: `k8s/${bnd}` } as const;
@@ -91,20 +101,33 @@ describe('a pod without the key', () => {
     expect(await requests()).toEqual({ items: [] });
     expect(await hasKey()).toBe(true);
     expect(await world.contentFor(readerPod)).toBe('version 1');
-    await write(2);
-    await expect(world.contentFor(readerPod)).rejects.toMatchObject({ reason: 'key_not_passed' });
   });
 
-  test('asks again for the next version, and goes on asking where an older one comes meanwhile', async () => {
+  test('reads a version that was replaced before its key arrived, and then asks for the latest', async () => {
     await write();
     await hasKey();
     const late = await slots();
     await write(2);
-    expect(await hasKey(readerPod, 2)).toBe(false);
-    await expect(pass({ uid, slots: late })).rejects.toMatchObject({ code: 'conflict', reason: 'version_not_latest' });
+    expect(await keepers.findReadableVersion(toRead(), 2)).toBe(0);
+    await pass({ uid, slots: late });
+    expect(await keepers.findReadableVersion(toRead(), 2)).toBe(1);
+    expect(await world.contentFor(readerPod)).toBe('version 1');
+    await expect(world.contentFor(readerPod, 2)).rejects.toMatchObject({ reason: 'key_not_passed' });
     expect((await requests()).items[0]?.secrets).toEqual([{ name: 'db', ver: 2 }]);
     await pass({ uid, slots: await slots(2) });
     expect(await world.contentFor(readerPod)).toBe('version 2');
+  });
+
+  test('keeps its newer key and its request when a slow keeper passes an older key', async () => {
+    await write();
+    const late = await slots();
+    await write(2);
+    await pass({ uid, slots: await slots(2) });
+    await write(3);
+    await hasKey(readerPod, 3);
+    await pass({ uid, slots: late });
+    expect(await world.contentFor(readerPod)).toBe('version 2');
+    expect((await requests()).items[0]?.secrets).toEqual([{ name: 'db', ver: 3 }]);
   });
 
   test('asks for its new key after a restart: what the old one was given does not count', async () => {
@@ -191,7 +214,7 @@ describe('passing on', () => {
       name: 'of another secret',
       request: async () => ({ slots: [{ secret: 'mail', slot: await slotFor(), ver: 1 }] }),
       code: 'conflict',
-      reason: 'version_not_latest',
+      reason: 'version_gone',
     },
   ])('is refused $name', async ({ request, code, reason }) => {
     await write();

@@ -1,212 +1,308 @@
 /**
- * Keys that keepers pass on to pods (docs/protocol.md#53-keepers): which pod waits for which, and the slots by which it is given them. The service sees
- * ciphertext and signatures alone.
+ * Carries keys and delivery plans from keepers to pods (docs/protocol.md#53-keepers): records which pod waits for what,
+ * and stores the keepers' responses. The service sees only ciphertext and signatures.
  * @module
  */
-import { readKeeperSlot, verifyKeyset, type Keyset } from '@letterlock/crypto';
+import { verifyKeyset, type Keyset } from '@letterlock/crypto';
 import {
-  bindingPathOf,
+  limits,
   ProblemError,
   readBindingPath,
   workloadUri,
+  type KeeperRefusal,
   type KeyRequestsResponse,
   type PassKeysRequest,
+  type PassPlanRequest,
 } from '@letterlock/protocol';
 import { commitChange, factsOfCaller, recordingRefusal, retrying, type AuditedStore } from '../audit/index.ts';
 import { isForBinding } from '../envelopes/binding-slot.ts';
 import { podSecretOf, keeperSlots, keyRequests, type KeyRequest } from '../envelopes/delivery-record.ts';
+import {
+  isCurrentPlan,
+  planRequests,
+  storedPlans,
+  type PlanRequest,
+  type StoredPlan,
+} from '../envelopes/plan-record.ts';
+import type { LiveBinding, LiveBindings } from '../policy/live-binding.ts';
 import type { Permitted, ReadPermission } from '../policy/permitted.ts';
-import type { Compare, Found, Operation } from '../store/index.ts';
+import type { Compare } from '../store/index.ts';
 import { Followed } from './followed.ts';
+import { KeeperPresence } from './keeper-presence.ts';
+import { acceptPlan, acceptSlot, type Change, type VersionSource } from './keeper-responses.ts';
 import { workloadRows, type WorkloadRow } from './workload-record.ts';
-
-/** What is stored of a secret's latest version. */
-export interface LatestVersion {
-  readonly ver: number;
-  readonly envelopeHash: string;
-  readonly recipients: readonly string[];
-}
 
 export interface KeepersOptions extends AuditedStore {
   readonly trustDomain: string;
-  readonly versions: { observe(path: string): Promise<LatestVersion | undefined> };
-  /** On a clock that cannot step back. */
+  readonly versions: VersionSource;
+  readonly bindings: Pick<LiveBindings, 'bindingOf' | 'keepersTrustedBy'>;
+  /** Reads a monotonic clock. */
   readonly milliseconds: () => number;
 }
 
-type Place = Pick<KeyRequest, 'ns' | 'binding'>;
+/** The plans that keepers have signed for a pod's current key. */
+export interface PodPlans {
+  readonly plans: readonly string[];
+  /** Whether one of them describes the binding as it is now. */
+  readonly isCurrent: boolean;
+}
 
-/** However many pods and keepers ask, the requests are read no more often. */
-const lookMilliseconds = 200;
-const podsPerAnswer = 100;
+type Place = Pick<KeyRequest, 'ns' | 'binding'>;
+type Request = KeyRequest | PlanRequest;
+
+/** The requests are read from the store at most this often, however many pods and keepers ask. */
+const refreshMilliseconds = 200;
+/** A change has up to two operations, and etcd accepts 128 in a transaction. */
+const changesPerTransaction = 48;
 
 export class Keepers {
   readonly #options: KeepersOptions;
-  readonly #requests: Followed<KeyRequest>;
-  #looked = { done: Promise.resolve(), atMilliseconds: -lookMilliseconds };
+  readonly #keyRequests: Followed<KeyRequest>;
+  readonly #planRequests: Followed<PlanRequest>;
+  readonly #presence: KeeperPresence;
+  #refreshed = { done: Promise.resolve(), atMilliseconds: -refreshMilliseconds };
 
   constructor(options: KeepersOptions) {
     this.#options = options;
-    this.#requests = new Followed(options, keyRequests);
+    this.#keyRequests = new Followed(options, keyRequests);
+    this.#planRequests = new Followed(options, planRequests);
+    this.#presence = new KeeperPresence(options);
   }
 
-  /** Whether the caller's pod can open this version of the action's path; else its keepers are asked for the key. @throws 'unavailable' */
-  async hasKey(permitted: ReadPermission, ver: number): Promise<boolean> {
+  /**
+   * Returns the newest version of a secret that the caller's pod can open, or 0 if there is none. If that is not the
+   * latest version, the keepers are asked for the latest one's key.
+   * @throws 'unavailable'
+   */
+  async findReadableVersion(permitted: ReadPermission, latest: number): Promise<number> {
     const { caller, action } = permitted;
-    if (await this.#isRequested(permitted, ver)) return false;
+    const { versions } = this.#options;
     const wanted = podSecretOf(action.path, caller.workload?.pod ?? '')!;
-    const { value: slot } = await keeperSlots.read(this.#options, wanted);
-    if (slot?.kid === caller.id && slot.ver >= ver) return true;
-    // What was written while the service held the key of a binding of this name.
-    if (isForBinding((await this.#options.versions.observe(action.path))?.recipients[0])) return true;
-    await this.#request(permitted, ver);
-    return false;
+    const { value: slot, unchanged } = await keeperSlots.read(this.#options, wanted);
+    const passed = slot?.kid === caller.id ? slot.ver : 0;
+    if (passed >= latest) return latest;
+    const pending = await this.#findKeyRequest(permitted);
+    if (pending?.ver !== latest) {
+      // This version was written while the service held the key of an earlier binding with the same name.
+      if (isForBinding((await versions.observe(action.path))?.recipients[0])) return latest;
+      await this.#requestKey(permitted, latest, [unchanged]);
+    }
+    return passed > 0 && (await versions.observe(action.path, passed))?.state === 'STORED' ? passed : 0;
   }
 
-  /** Shows writers the caller's pod, to which alone they can write what opens once. @throws 'unavailable' */
+  /**
+   * Shows the caller's pod to writers, who encrypt a secret that opens once directly to it.
+   * @throws 'unavailable'
+   */
   async awaitWrite(permitted: ReadPermission): Promise<void> {
-    if (!(await this.#isRequested(permitted, undefined))) await this.#request(permitted, undefined);
+    const pending = await this.#findKeyRequest(permitted);
+    if (pending === undefined || pending.ver !== undefined) await this.#requestKey(permitted, undefined, []);
   }
 
-  /** Keyset of a pod that waits for what is written to it at this path. @throws 'unavailable' */
+  /**
+   * Returns the plans for the caller's pod, and asks the keepers for another one if none is current.
+   * @param permitted - The permission to read any secret of the binding.
+   * @throws 'unavailable'
+   */
+  async findPlans({ caller }: ReadPermission, live: LiveBinding): Promise<PodPlans> {
+    const { store, barrier, clock } = this.#options;
+    const name = { uid: caller.workload?.pod ?? '', binding: live.name };
+    const wanted = { binding_uid: live.uid, generation: live.generation };
+    const stored: StoredPlan[] = [];
+    for await (const { value } of storedPlans.every(this.#options, `${name.uid}/${name.binding}`)) {
+      if (value.kid === caller.id) stored.push(value);
+    }
+    const isCurrent = stored.some((plan) => isCurrentPlan(plan, wanted));
+    await this.#refresh();
+    const pending = [...this.#planRequests.of(name.uid)].find(({ binding }) => binding === name.binding);
+    const isPending = pending?.kid === caller.id && isCurrentPlan(pending, wanted);
+    const row = (isCurrent ? pending === undefined : isPending) ? undefined : await this.#readOwnRow(caller);
+    if (row !== undefined) {
+      const request = { ...name, ...wanted, ...describePod(row), at: clock.nowSeconds(), ns: live.namespace, v: 1 };
+      const key = planRequests.keyOf(barrier, name);
+      await store.transact({
+        compare: [],
+        then: [isCurrent ? { do: 'delete', key } : planRequests.put(barrier, request)],
+      });
+      this.#invalidate();
+    }
+    return { plans: stored.map(({ plan }) => plan), isCurrent };
+  }
+
+  /**
+   * Returns the keyset of a pod that waits for a writer to encrypt the secret at this path to it.
+   * @throws 'unavailable'
+   */
   async awaitingKeyset(path: string, id: string): Promise<Keyset | undefined> {
-    await this.#lookAgain();
-    const request = this.#requests
+    await this.#refresh();
+    const request = this.#keyRequests
       .all()
       .filter(isOf(placeOf(path)))
       .find(({ kid, ver, secret }) => kid === id && ver === undefined && path.endsWith(`/${secret}`));
     return request === undefined ? undefined : verifyKeyset(request.keyset);
   }
 
-  /** Which pods of a binding wait for a key, or for what is written to them alone, the longest first. @throws 'unavailable' */
-  async requests({ action: { path = '' } }: Permitted<'secret.list'>): Promise<KeyRequestsResponse> {
-    await this.#lookAgain();
-    const ofBinding = this.#requests
-      .all()
-      .filter(isOf(placeOf(path)))
-      // Behind a hundred that are refused, the others would never be seen.
-      .toSorted((one, other) => Number(isRefused(one)) - Number(isRefused(other)) || one.at - other.at);
-    const byKey = Map.groupBy(ofBinding, ({ uid, kid }) => `${uid} ${kid}`);
-    const items = [...byKey.values()].slice(0, podsPerAnswer).map((requests) => {
+  /**
+   * Lists the pods of a binding that wait for a key, a plan or a writer. The longest wait comes first.
+   * @throws 'unavailable'
+   */
+  async requests({ caller, action: { path = '' } }: Permitted<'secret.list'>): Promise<KeyRequestsResponse> {
+    const place = placeOf(path);
+    const live = this.#options.bindings.bindingOf(place.ns, place.binding);
+    const isKeeper =
+      live?.keyHeldBy === 'Pod' && (live.holders ?? []).some(({ thumbprint }) => thumbprint === caller.id);
+    if (isKeeper) await this.#presence.recordPoll({ ...place, keeper: caller.id });
+    await this.#refresh();
+    const canServe = ({ uid }: Request): boolean => !isKeeper || this.#isTrusted(caller.id, uid);
+    const forKeys = this.#keyRequests.all().filter(isOf(place));
+    const isListed = (request: KeyRequest): boolean => request.ver === undefined || canServe(request);
+    const items = groupByAgent(forKeys.filter(isListed), canServe).map((requests) => {
       const { keyset, name, sa, uid } = requests[0]!;
       const once = requests.flatMap(({ secret, ver }) => (ver === undefined ? [secret] : []));
       const secrets = requests.flatMap(({ secret, ver }) => (ver === undefined ? [] : [{ name: secret, ver }]));
       return { keyset, name, ...(once.length === 0 ? {} : { once }), sa, secrets, uid };
     });
-    return { items };
+    // A pod that does not trust this keeper appears only here. An older keeper then does not try to serve it, and a
+    // keeper that reads this list verifies the pod and logs the mismatch.
+    const forPlans = [...this.#planRequests.all().filter(isOf(place)), ...forKeys.filter((each) => !isListed(each))];
+    const plans = groupByAgent(forPlans, canServe).map((requests) => {
+      const { keyset, name, sa, uid } = requests[0]!;
+      return { keyset, name, sa, uid };
+    });
+    return plans.length === 0 ? { items } : { items, plans };
   }
 
   /**
-   * Stores what a keeper passes on to a pod, and with it that nobody need do it any more; or why it does not.
-   * @throws 'bad_envelope', 'conflict' for what has changed meanwhile, 'not_found' for a pod that is gone, 'unavailable'
+   * Checks whether a keeper has polled a binding recently, on any replica.
+   * @throws 'unavailable'
    */
-  async pass(permitted: Permitted<'key.pass'>, request: PassKeysRequest): Promise<void> {
+  isRunning({ namespace, name }: Pick<LiveBinding, 'namespace' | 'name'>, keeper: string): Promise<boolean> {
+    return this.#presence.isRunning({ ns: namespace, binding: name, keeper });
+  }
+
+  /**
+   * Stores the slots and the plan that a keeper passes to a pod, or the reason why it passes none.
+   * @throws 'bad_envelope', 'unavailable'. 'denied' if the pod does not trust the keeper. 'conflict' if the pod's key or
+   * the version has changed. For a pod that is gone, 'conflict' with a plan and otherwise 'not_found'.
+   */
+  async pass(permitted: Permitted<'key.pass'>, request: PassKeysRequest | PassPlanRequest): Promise<void> {
     const object = ({ path }: { readonly path: string }): string => `secret/${path}`;
     await recordingRefusal(this.#options, permitted, object, () => retrying(() => this.#pass(permitted, request)));
   }
 
-  /** @returns false if somebody else has changed the same */
-  async #pass({ caller, action }: Permitted<'key.pass'>, request: PassKeysRequest): Promise<boolean> {
-    const { store, barrier, audit, trustDomain: td } = this.#options;
-    const { uid, slots, refused } = request;
+  /** @returns False if a concurrent change prevented the transaction. */
+  async #pass({ caller, action }: Permitted<'key.pass'>, request: PassKeysRequest | PassPlanRequest): Promise<boolean> {
+    const { store, audit, trustDomain: td } = this.#options;
+    const { uid, slots, refused, plan }: PassKeysRequest & { readonly plan?: string } = request;
     const place = placeOf(action.path);
     const { value: row } = await workloadRows.read(this.#options, { uid });
-    if (row?.ns !== place.ns) throw new ProblemError('not_found', { reason: 'pod_gone' });
-    const facts = factsOfCaller(caller, action.act, workloadUri({ td, ns: row.ns, sa: row.sa, pod: uid }));
-    const waiting = await this.#waitingOf(uid, place);
-    const change =
-      refused === undefined
-        ? await this.#passingOn(caller.id, { row, place, slots, waiting })
-        : waiting
-            .filter(({ value }) => value.refused !== refused)
-            .map(({ value, unchanged }) => ({ unchanged, put: keyRequests.put(barrier, { ...value, refused }) }));
-    if (change.length === 0) return true;
-    const { isApplied } = await commitChange(
-      store,
-      audit,
-      [refused === undefined ? facts : { ...facts, outcome: 'refused', reason: refused }],
-      {
-        compare: change.flatMap(({ unchanged }) => unchanged ?? []),
-        then: change.flatMap(({ put, unchanged }): readonly Operation[] =>
-          unchanged === undefined || refused !== undefined ? [put] : [put, { do: 'delete', key: unchanged.key }],
-        ),
-      },
-    );
-    this.#looked.atMilliseconds = -lookMilliseconds;
-    return isApplied;
-  }
-
-  /** A slot for each version, in the place of the request that it answers. */
-  async #passingOn(
-    keeperId: string,
-    o: {
-      readonly row: WorkloadRow;
-      readonly place: Place;
-      readonly slots: PassKeysRequest['slots'];
-      readonly waiting: readonly Found<KeyRequest>[];
-    },
-  ): Promise<readonly Changed[]> {
-    const { barrier, versions } = this.#options;
-    const { row, place } = o;
-    const changes: Changed[] = [];
-    for (const { secret, slot, ver } of o.slots) {
-      const { keeper, receiver, envelopeHash } = readKeeperSlot(slot);
-      if (keeper !== keeperId) throw new ProblemError('bad_envelope', { reason: 'keeper_not_caller' });
-      if (receiver !== row.kid) throw conflict('pod_key_replaced', 'The pod has another key since');
-      const latest = await versions.observe(bindingPathOf(place.ns, place.binding, secret));
-      if (latest?.ver !== ver) throw conflict('version_not_latest', 'The secret has a newer version since');
-      if (latest.envelopeHash !== envelopeHash || !latest.recipients.includes(`k:${keeper}`)) {
-        throw new ProblemError('bad_envelope', { reason: 'keeper_not_recipient' });
-      }
-      const record = { binding: place.binding, kid: row.kid, secret, slot, uid: row.uid, v: 1, ver };
-      const answered = o.waiting.find(({ value }) => value.secret === secret && value.ver! <= ver);
-      changes.push({ put: keeperSlots.put(barrier, record), unchanged: answered?.unchanged });
+    // On the route for plans, not_found tells a keeper that the server is too old to have the route.
+    if (row?.ns !== place.ns)
+      throw new ProblemError(plan === undefined ? 'not_found' : 'conflict', { reason: 'pod_gone' });
+    if (!this.#isTrusted(caller.id, uid)) {
+      // The pod waits for other keepers, so this one's refusal is not the reason for the wait.
+      if (refused !== undefined) return true;
+      const detail = `The pod ${row.name} does not trust this keeper. Add ${caller.id} to letterlock.dev/keepers in its template if that annotation is set, and recreate the pod`;
+      throw new ProblemError('denied', { reason: 'keeper_not_trusted', detail });
     }
-    return changes;
+    const responding = { ...this.#options, keeperId: caller.id, binding: place.binding, row };
+    const found: (Change | undefined)[] = [];
+    if (refused !== undefined) found.push(...(await this.#markRefused(uid, place, refused)));
+    if (plan !== undefined) found.push(await acceptPlan(responding, plan));
+    if (refused === undefined) for (const slot of slots) found.push(await acceptSlot(responding, slot));
+    const changes = found.filter((change) => change !== undefined);
+    const passed = factsOfCaller(caller, action.act, workloadUri({ td, ns: row.ns, sa: row.sa, pod: uid }));
+    const facts = refused === undefined ? passed : ({ ...passed, outcome: 'refused', reason: refused } as const);
+    for (let start = 0; start < changes.length; start += changesPerTransaction) {
+      const batch = changes.slice(start, start + changesPerTransaction);
+      const change = { compare: batch.flatMap(({ compare }) => compare), then: batch.flatMap(({ then }) => then) };
+      const { isApplied } = await commitChange(store, audit, [facts], change);
+      this.#invalidate();
+      if (!isApplied) return false;
+    }
+    return true;
   }
 
-  async #isRequested({ caller, action }: ReadPermission, ver: number | undefined): Promise<boolean> {
+  async #markRefused(uid: string, place: Place, refused: KeeperRefusal): Promise<readonly Change[]> {
+    const { barrier } = this.#options;
+    await this.#refresh();
+    const changes: Change[] = [];
+    for (const known of [...this.#keyRequests.of(uid)].filter(isOf(place))) {
+      const { value, unchanged } = await keyRequests.read(this.#options, known);
+      if (value?.ver === undefined || value.refused === refused) continue;
+      changes.push({ compare: [unchanged], then: [keyRequests.put(barrier, { ...value, refused })] });
+    }
+    const { value, unchanged } = await planRequests.read(this.#options, { uid, binding: place.binding });
+    if (value === undefined || value.refused === refused) return changes;
+    return [...changes, { compare: [unchanged], then: [planRequests.put(barrier, { ...value, refused })] }];
+  }
+
+  #isTrusted(keeperId: string, podUid: string): boolean {
+    return this.#options.bindings.keepersTrustedBy?.(podUid)?.includes(keeperId) ?? true;
+  }
+
+  async #findKeyRequest({ caller, action }: ReadPermission): Promise<KeyRequest | undefined> {
     const { binding, secret } = readBindingPath(action.path) ?? {};
-    await this.#lookAgain();
-    return [...this.#requests.of(caller.workload?.pod ?? '')].some(
-      (each) => each.binding === binding && each.secret === secret && each.kid === caller.id && each.ver === ver,
+    await this.#refresh();
+    return [...this.#keyRequests.of(caller.workload?.pod ?? '')].find(
+      (each) => each.binding === binding && each.secret === secret && each.kid === caller.id,
     );
   }
 
-  /** Nothing for a pod whose key has been replaced: that one asks by itself. */
-  async #request({ caller, action }: ReadPermission, ver: number | undefined): Promise<void> {
+  /** @param compare - If these records have changed, nothing is stored, and the pod's stream asks again. */
+  async #requestKey(
+    { caller, action }: ReadPermission,
+    ver: number | undefined,
+    compare: readonly Compare[],
+  ): Promise<void> {
     const { store, barrier, clock } = this.#options;
-    const wanted = podSecretOf(action.path, caller.workload?.pod ?? '')!;
-    const { value: row } = await workloadRows.read(this.#options, wanted);
-    if (row?.kid !== caller.id) return;
-    const { keyset, kid, name, sa } = row;
-    const put = keyRequests.put(barrier, { ...wanted, at: clock.nowSeconds(), keyset, kid, name, sa, v: 1, ver });
-    await store.transact({ compare: [], then: [put] });
-    this.#looked.atMilliseconds = -lookMilliseconds;
+    const row = await this.#readOwnRow(caller);
+    if (row === undefined) return;
+    const wanted = podSecretOf(action.path, row.uid)!;
+    const { value: earlier } = await keyRequests.read(this.#options, wanted);
+    // A newer version continues the same wait. Otherwise the status of a busy secret would never show that it is late.
+    const continues = earlier?.kid === row.kid && earlier.ver !== undefined && ver !== undefined;
+    const wait = continues ? { at: earlier.at, refused: earlier.refused } : { at: clock.nowSeconds() };
+    await store.transact({
+      compare,
+      then: [keyRequests.put(barrier, { ...wanted, ...describePod(row), ...wait, v: 1, ver })],
+    });
+    this.#invalidate();
   }
 
-  async #waitingOf(uid: string, place: Place): Promise<readonly Found<KeyRequest>[]> {
-    await this.#lookAgain();
-    const known = [...this.#requests.of(uid)].filter(({ ver }) => ver !== undefined).filter(isOf(place));
-    const found = await Promise.all(known.map((request) => keyRequests.read(this.#options, request)));
-    return found.flatMap(({ value, unchanged }) => (value === undefined ? [] : [{ value, unchanged }]));
+  /** Returns undefined if the pod's agent has restarted with another key, which makes its own requests. */
+  async #readOwnRow(caller: ReadPermission['caller']): Promise<WorkloadRow | undefined> {
+    const { value: row } = await workloadRows.read(this.#options, { uid: caller.workload?.pod ?? '' });
+    return row?.kid === caller.id ? row : undefined;
   }
 
-  /** Calls of one moment share a look. */
-  async #lookAgain(): Promise<void> {
+  /** Reads the requests again unless that has just happened. Concurrent calls share one read. */
+  async #refresh(): Promise<void> {
     const now = this.#options.milliseconds();
-    if (now - this.#looked.atMilliseconds >= lookMilliseconds) {
-      const done = this.#looked.done.catch(() => undefined).then(() => this.#requests.look());
-      this.#looked = { done, atMilliseconds: now };
+    if (now - this.#refreshed.atMilliseconds >= refreshMilliseconds) {
+      const read = async (): Promise<void> => {
+        await this.#keyRequests.look();
+        await this.#planRequests.look();
+      };
+      this.#refreshed = { done: this.#refreshed.done.then(read, read), atMilliseconds: now };
     }
-    await this.#looked.done;
+    await this.#refreshed.done;
+  }
+
+  #invalidate(): void {
+    this.#refreshed.atMilliseconds = -refreshMilliseconds;
   }
 }
 
-/** What is stored, and the request that it takes the place of. */
-interface Changed {
-  readonly put: Operation;
-  readonly unchanged: Compare | undefined;
+/** Groups requests by agent. Those that cannot be served come last, so that they never hide the others. */
+function groupByAgent<R extends Request>(requests: readonly R[], canServe: (request: R) => boolean): readonly R[][] {
+  const rank = (request: R): number => (canServe(request) ? Number(request.refused !== undefined) : 2);
+  const sorted = requests.toSorted((one, other) => rank(one) - rank(other) || one.at - other.at);
+  return [...Map.groupBy(sorted, ({ uid, kid }) => `${uid} ${kid}`).values()].slice(0, limits.keyRequestsPerAnswer);
+}
+
+function describePod({ keyset, kid, name, sa }: WorkloadRow): Pick<Request, 'keyset' | 'kid' | 'name' | 'sa'> {
+  return { keyset, kid, name, sa };
 }
 
 function placeOf(path: string): Place {
@@ -214,13 +310,7 @@ function placeOf(path: string): Place {
   return { ns, binding };
 }
 
-const isRefused = ({ refused }: KeyRequest): boolean => refused !== undefined;
-
 const isOf =
   (place: Place) =>
   ({ ns, binding }: Place): boolean =>
     ns === place.ns && binding === place.binding;
-
-function conflict(reason: string, detail: string): ProblemError {
-  return new ProblemError('conflict', { reason, detail });
-}

@@ -5,9 +5,11 @@
  */
 import { ProblemError } from '@letterlock/protocol';
 import { deliveries, podSecretOf, keeperSlots, keyRequests } from '../envelopes/delivery-record.ts';
+import { planRequests, storedPlans } from '../envelopes/plan-record.ts';
 import type { ReadPermission } from '../policy/permitted.ts';
 import type { SealedStore } from '../store/index.ts';
 import { agentProblems } from './agent-problems.ts';
+import { deleteStoppedKeepers } from './keeper-presence.ts';
 import { chains, issuedKeys, workloadRows, type ChainRecord } from './workload-record.ts';
 
 /** Operations of one transaction; etcd takes 128. */
@@ -44,7 +46,7 @@ export async function keepMissingKeys(
 
 /** Deletes everything of a pod but its row. @throws 'unavailable' */
 export async function deleteTraces({ store, barrier }: SealedStore, podUid: string): Promise<void> {
-  for (const kind of [issuedKeys, deliveries, keyRequests, keeperSlots, agentProblems]) {
+  for (const kind of [issuedKeys, deliveries, keyRequests, keeperSlots, planRequests, storedPlans, agentProblems]) {
     const prefix = kind.prefix(barrier, podUid);
     for (let hasMore = true; hasMore;) {
       const page = await store.range({ prefix, limit: deletedAtOnce });
@@ -70,5 +72,7 @@ export async function deleteLeftTraces(
   for await (const { value } of deliveries.every(place)) note(value);
   for await (const { value } of keyRequests.every(place)) note(value);
   for await (const { value } of agentProblems.every(place)) note(value);
+  for await (const { value } of planRequests.every(place)) note(value);
   for (const podUid of left) await deleteTraces(place, podUid);
+  await deleteStoppedKeepers(place, o.beforeSeconds);
 }

@@ -32,6 +32,8 @@ export interface AgentCall {
   readonly bodyHash: string;
   readonly proof: string | undefined;
   readonly writerToken: string | undefined;
+  /** Whether the agent enforces delivery plans, and so wants them in its stream. */
+  readonly wantsPlans?: boolean;
   readonly caller: GrpcCaller;
 }
 
@@ -93,6 +95,7 @@ export function createAgentService(o: { readonly calls: AgentCalls; readonly log
         // Without a proof nothing is wrong yet: the answer brings the nonce that the first one needs.
         proof: single(metadata, proofKey, limits.proofBytes),
         writerToken: single(metadata, headerNames.writerToken, limits.tokenBytes),
+        wantsPlans: metadata.get(headerNames.plans).length > 0,
         caller,
       };
     };

@@ -40,9 +40,10 @@ function streamed(names: readonly string[] = ['db']) {
     wraps: { latest: async () => facts.wrap },
     keepers: {
       awaitWrite: async () => undefined,
-      hasKey: async () => {
+      findPlans: async () => ({ plans: [], isCurrent: true }),
+      findReadableVersion: async (_: unknown, latest: number) => {
         asked.push(facts.hasKey);
-        return facts.hasKey;
+        return facts.hasKey ? latest : 0;
       },
     },
   } as unknown as WatchedSession;

@@ -11,7 +11,7 @@ export interface WatchedSession {
   readonly secrets: Pick<Secrets, 'latest'>;
   readonly wraps: Pick<Wraps, 'latest'>;
   /** Where there are bindings whose keys pods hold. */
-  readonly keepers?: Pick<Keepers, 'hasKey' | 'awaitWrite'> | undefined;
+  readonly keepers?: Pick<Keepers, 'findReadableVersion' | 'findPlans' | 'awaitWrite'> | undefined;
 }
 
 export interface WatchHubOptions {
@@ -33,6 +33,8 @@ export interface WatchStream {
   readonly stillKnown: () => Promise<boolean>;
   /** Anew at each look. @throws 'unavailable' */
   readonly permissions: () => readonly WatchedSecret[];
+  /** Whether the agent enforces delivery plans. Older agents would misread an event that carries one. */
+  readonly wantsPlans?: boolean;
   readonly emit: (event: WatchEvent) => void;
   readonly signal: AbortSignal;
 }
@@ -47,6 +49,14 @@ const unwritten: Written = { version: 0, wrap: '' };
 
 /** What a secret is now: a version, or, if it opens once, a wrap. */
 type Written = Pick<WatchEvent, 'version' | 'wrap'>;
+
+/** What one stream has sent so far. */
+interface Sent {
+  /** A summary of the last event, by the secret's path. */
+  readonly secrets: Map<string, string>;
+  /** By binding: the signed plans, and the state of the binding for which one of them was current. */
+  readonly plans: Map<string, { readonly signed: readonly string[]; readonly currentFor: string | undefined }>;
+}
 
 interface Looked {
   readonly written: Promise<Written>;
@@ -77,7 +87,7 @@ export class WatchHub {
    * @throws 'sealed', 'bad_proof' once the pod is not known any more, 'unavailable'
    */
   async follow(stream: WatchStream): Promise<void> {
-    const told = new Map<string, string>();
+    const sent: Sent = { secrets: new Map(), plans: new Map() };
     let isFirst = true;
     let awaitsSince: number | undefined;
     try {
@@ -87,9 +97,11 @@ export class WatchHub {
         const writes = this.#writes;
         const permissions = stream.permissions();
         const paths = new Set(permissions.map(({ permission }) => permission.action.path));
-        if ([...told.keys()].some((path) => !paths.has(path))) return;
+        if ([...sent.secrets.keys()].some((path) => !paths.has(path))) return;
         let awaitsKey = false;
-        for (const watched of permissions) awaitsKey = (await this.#tell(stream, watched, told)) || awaitsKey;
+        for (const secrets of Map.groupBy(permissions, ({ binding }) => binding.name).values()) {
+          awaitsKey = (await this.#sendChanges(stream, secrets, sent)) || awaitsKey;
+        }
         awaitsSince = awaitsKey ? (awaitsSince ?? performance.now()) : undefined;
         if (isFirst) stream.emit(everything);
         isFirst = false;
@@ -99,30 +111,56 @@ export class WatchHub {
       }
     } finally {
       // Other pods look again; nobody may ever ask for these any more.
-      for (const path of told.keys()) this.#looked.delete(path);
+      for (const path of sent.secrets.keys()) this.#looked.delete(path);
     }
   }
 
-  /** Tells what is not told yet: a version, or what the binding says about delivery. @returns whether a keeper has yet to pass its key on */
-  async #tell(stream: WatchStream, watched: WatchedSecret, told: Map<string, string>): Promise<boolean> {
+  /**
+   * Sends the events of one binding that the agent has not received yet.
+   * @returns Whether the pod waits for a keeper to pass a key or a plan.
+   */
+  async #sendChanges(stream: WatchStream, secrets: readonly WatchedSecret[], sent: Sent): Promise<boolean> {
+    const events: WatchEvent[] = [];
+    let isWaiting = false;
+    for (const watched of secrets) {
+      const { event, isBehind } = await this.#findChange(stream, watched, sent);
+      if (event !== undefined) events.push(event);
+      isWaiting ||= isBehind;
+    }
+    // Plans are read after the keys and sent before them, so that a key never arrives ahead of the plan it came with.
+    const awaitsPlan = await sendPlans(stream, secrets[0]!, sent, events.length > 0);
+    if (!stream.signal.aborted) for (const event of events) stream.emit(event);
+    return isWaiting || awaitsPlan;
+  }
+
+  /** Returns the event for a new version or a changed binding, and whether the pod lacks the latest version's key. */
+  async #findChange(
+    stream: WatchStream,
+    watched: WatchedSecret,
+    sent: Sent,
+  ): Promise<{ readonly event?: WatchEvent; readonly isBehind: boolean }> {
     const { binding, secret, permission } = watched;
-    const { version, wrap } = await this.#written(stream, watched);
+    const { version: latest, wrap } = await this.#written(stream, watched);
     const { delivery, ...restarts } = deliveryOf(binding);
     const { keys = [] } = binding.secrets.find((each) => each.name === secret) ?? {};
-    const name = `${binding.namespace}/${binding.name}`;
-    const stamp = `${version} ${wrap} ${keys.join()} ${restarts.restarts} ${Buffer.from(delivery).toString('latin1')}`;
+    const description = `${wrap} ${keys.join()} ${restarts.restarts} ${Buffer.from(delivery).toString('latin1')}`;
     const { path } = permission.action;
-    if (told.get(path) === stamp || stream.signal.aborted) return false;
+    if (sent.secrets.get(path) === `${latest} ${description}` || stream.signal.aborted) return { isBehind: false };
     const keepers = binding.keyHeldBy === 'Pod' ? stream.unsealed.keepers : undefined;
     const opensOnce = isOnce(binding, secret);
     if (opensOnce) await keepers?.awaitWrite(permission);
-    const awaitsKey = !opensOnce && version > 0 && (await keepers?.hasKey(permission, version)) === false;
-    const full = awaitsKey ? `${stamp} awaits` : stamp;
-    if (told.get(path) === full || stream.signal.aborted) return awaitsKey;
-    told.set(path, full);
+    const needsKey = keepers !== undefined && !opensOnce && latest > 0;
+    // A pod is offered the newest version that it can open, even if a later one exists. Otherwise a secret that is
+    // rewritten faster than a keeper responds would never be delivered.
+    const readable = needsKey ? await keepers.findReadableVersion(permission, latest) : latest;
+    const isBehind = readable < latest;
+    const awaitsKey = isBehind && readable === 0;
+    const version = awaitsKey ? latest : readable;
+    const stamp = `${awaitsKey ? 'awaits ' : ''}${version} ${description}`;
+    if (sent.secrets.get(path) === stamp) return { isBehind };
+    sent.secrets.set(path, stamp);
     const more = { ...restarts, ...(awaitsKey ? { awaitsKey } : {}) };
-    stream.emit({ binding: name, secret, version, delivery, wrap, keys, ...more });
-    return awaitsKey;
+    return { event: { binding: nameOf(binding), secret, version, delivery, wrap, keys, ...more }, isBehind };
   }
 
   async #written({ unsealed }: WatchStream, watched: WatchedSecret): Promise<Written> {
@@ -152,6 +190,33 @@ export class WatchHub {
     signal.removeEventListener('abort', end);
   }
 }
+
+/**
+ * Sends the plans that keepers have signed for the pod since the last call.
+ * @param hasChanged - Whether a secret has changed, in which case a keeper may have passed a plan with its key.
+ * @returns Whether the pod still needs a plan for the current state of the binding.
+ */
+async function sendPlans(
+  { unsealed: { keepers }, wantsPlans, emit, signal }: WatchStream,
+  { binding, permission }: WatchedSecret,
+  sent: Sent,
+  hasChanged: boolean,
+): Promise<boolean> {
+  // Without keepers, each writer puts its plan inside the secret that it encrypts to the pod.
+  const hasKeepers = binding.keyHeldBy === 'Pod' && (binding.holders ?? []).length > 0;
+  if (wantsPlans !== true || keepers === undefined || !hasKeepers) return false;
+  const state = `${binding.uid} ${binding.generation}`;
+  const { signed = [], currentFor } = sent.plans.get(binding.name) ?? {};
+  if (currentFor === state && !hasChanged) return false;
+  const { plans, isCurrent } = await keepers.findPlans(permission, binding);
+  sent.plans.set(binding.name, { signed: plans, currentFor: isCurrent ? state : undefined });
+  for (const plan of plans) {
+    if (!signed.includes(plan) && !signal.aborted) emit({ ...everything, binding: nameOf(binding), plan });
+  }
+  return !isCurrent;
+}
+
+const nameOf = ({ namespace, name }: LiveBinding): string => `${namespace}/${name}`;
 
 const isOnce = ({ secrets }: LiveBinding, secret: string): boolean =>
   secrets.some(({ name, opens }) => name === secret && opens === 'Once');

@@ -43,7 +43,9 @@ export function createServices(
   const { support } = workloads ?? {};
   const secrets = new Secrets({ ...delivering, ...(support === undefined ? {} : { bindings: support }) });
   const milliseconds = (): number => performance.now();
-  const keepers = support && new Keepers({ ...common, ...support, versions: secrets, milliseconds });
+  const keepers =
+    workloads &&
+    new Keepers({ ...common, ...workloads.support, bindings: workloads.bindings, versions: secrets, milliseconds });
   const awaitingKeyset: BindingSupport['awaitingKeyset'] = async (path, id) => keepers?.awaitingKeyset(path, id);
   const { tombstoneSeconds } = storage;
   const services = {

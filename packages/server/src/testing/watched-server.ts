@@ -84,6 +84,8 @@ const binding: LiveBinding = {
   ...kept,
   namespace: 'shop',
   name: 'kept',
+  uid: 'uid-of-the-binding',
+  generation: 1,
   keyHeldBy: 'Pod',
   serviceAccountNames: ['orders'],
   selectsPod: () => true,

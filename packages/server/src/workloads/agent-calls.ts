@@ -205,6 +205,7 @@ export function createAgentCalls(services: Services, everyMilliseconds: number =
             }),
           );
         },
+        wantsPlans: call.wantsPlans === true,
         emit,
         signal,
       });

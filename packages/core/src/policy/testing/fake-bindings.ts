@@ -2,6 +2,8 @@
 import type { LiveBinding, LiveBindings } from '../live-binding.ts';
 
 export class FakeBindings implements LiveBindings {
+  /** The keepers that each pod trusts, by the pod's uid. */
+  readonly trustedKeepers = new Map<string, readonly string[]>();
   readonly bindings = new Map<string, LiveBinding>();
   isStale = false;
 
@@ -11,6 +13,10 @@ export class FakeBindings implements LiveBindings {
 
   put(binding: LiveBinding): void {
     this.bindings.set(`${binding.namespace}/${binding.name}`, binding);
+  }
+
+  keepersTrustedBy(podUid: string): readonly string[] | undefined {
+    return this.trustedKeepers.get(podUid);
   }
 
   isCurrent(): boolean {
@@ -31,6 +37,8 @@ export function liveBinding(change: Partial<LiveBinding> = {}): LiveBinding {
   return {
     namespace: 'shop',
     name: 'orders-db',
+    uid: 'uid-of-the-binding',
+    generation: 1,
     keyHeldBy: 'Service',
     serviceAccountNames: ['orders'],
     selectsPod: () => true,
