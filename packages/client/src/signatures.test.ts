@@ -177,8 +177,10 @@ describe('the SDK', () => {
   test('holds every function that it exports, and every method of its client, to the table', () => {
     const isClass = (value: unknown): boolean => /^class\b/.test(String(value));
     const exported = Object.entries(sdk).filter(([, value]) => typeof value === 'function' && !isClass(value));
-    // It tells errors from anything else.
-    const names = exported.map(([name]) => name).filter((name) => name !== 'isProblemError');
+    // These two accept any value and examine it themselves.
+    const names = exported
+      .map(([name]) => name)
+      .filter((name) => !['isProblemError', 'buildDeliveryPlan'].includes(name));
     expect(names.toSorted()).toEqual(Object.keys(functions).toSorted());
 
     const classes = Object.entries(sdk).filter(([, value]) => isClass(value));
