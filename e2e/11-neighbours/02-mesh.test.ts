@@ -59,7 +59,7 @@ const rows: readonly Step[] = [
       await startMeshed(world, 'cut-off', 'plugin');
       await startMeshed(world, 'passing-by', 'plugin', '8443,9443');
       await demandUpdate(world, 'passing-by');
-      await demandExplained(world, 'cut-off', 'ServerUnreachable', ['istio-proxy', excludedPorts]);
+      await demandExplained(world, 'cut-off', 'AwaitingAgent', ['istio-proxy', excludedPorts]);
     },
   },
 ];

@@ -1,88 +1,115 @@
-/** Of what a pod waits for a keeper to pass the key on, and why one does not (docs/protocol.md#53-keepers). Pure. @module */
+/** Finds the keys that a pod still needs from a keeper, and explains a keeper's refusal (docs/protocol.md#53-keepers). @module */
 import type { KeeperRefusal } from '@letterlock/protocol';
-import type { ObservedKeyRequest, ObservedPod, SelectingBinding, Waiting } from './observed-binding.ts';
+import {
+  recreateCommand,
+  type ObservedKeyRequest,
+  type ObservedPod,
+  type ObservedRecords,
+  type SelectingBinding,
+  type Waiting,
+} from './observed-binding.ts';
 
-/** A key that no keeper has passed on, to a version that is there. */
+/** A request for the key of a stored secret that no keeper has answered yet. */
 export interface AwaitedKey {
   readonly binding: SelectingBinding;
   readonly request: ObservedKeyRequest;
+  /** Names of the keepers that can answer it: the pod trusts them, and the secret was encrypted to them. */
+  readonly keepers: readonly string[];
 }
 
-interface Place {
+interface RefusalContext {
   readonly pod: string;
   readonly binding: string;
-  readonly secret: string;
-  /** The command that has the pod made again. */
-  readonly again: string;
+  /** The command that writes the secret again. */
+  readonly write: string;
+  /** The command that recreates the pod. */
+  readonly recreate: string;
 }
 
-/** A keeper that is there takes less than a second. */
+/** A running keeper usually answers within a second. */
 const quietSeconds = 10;
 
-/** What a keeper found, and what helps. */
-const refusals: Readonly<Record<KeeperRefusal, (o: Place) => string>> = {
-  pod_gone: ({ pod }) => `it finds no pod ${pod} with this UID: have it ask the API server of this cluster`,
+/** What the keeper found, and what to do about it. */
+const refusals: Readonly<Record<KeeperRefusal, (context: RefusalContext) => string>> = {
+  pod_gone: ({ pod }) => `it finds no pod ${pod} with this UID. Check that the keeper uses this cluster's API server`,
   pod_not_selected: ({ pod, binding }) =>
-    `as it sees the cluster, SecretBinding ${binding} does not select ${pod}: compare its ServiceAccount and labels`,
-  agent_changed: ({ again }) =>
-    `the container of the agent is not as the service injects it. Have the pod made again: ${again}`,
-  agent_image: ({ again }) =>
-    `the image of the agent is none that it was told to trust: name it with --agent-image, or, if the pod is older than an upgrade, have it made again: ${again}`,
-  key_not_logged: ({ again }) =>
-    `the log of the agent does not name the key that the service shows for it. The log was cut, the agent is of an older release, or somebody wants the secrets with a key of their own. Have the pod made again: ${again}`,
+    `according to its API server, SecretBinding ${binding} does not select ${pod}. Compare the pod's ServiceAccount and labels with the binding`,
+  agent_changed: ({ recreate }) =>
+    `the injected agent differs from what the keeper expects, or trusts a key that the bindings no longer list. The keeper's log names the difference. If the chart's agent settings changed, apply the keeper's manifest again. Otherwise, recreate the pod: ${recreate}`,
+  agent_image: ({ recreate }) =>
+    `it does not trust the agent's image. Apply the keeper's manifest again, or pass all digests of the image with --agent-image. If the pod is older than an upgrade, recreate it: ${recreate}`,
+  key_not_logged: ({ recreate }) =>
+    `it could not confirm the pod's key in the agent's log. The keeper's log says why. If the agent's log cannot be read, the keeper keeps retrying. If that log was rotated or names a different key, recreate the pod: ${recreate}`,
   template_unknown: ({ pod }) =>
-    `it cannot compare ${pod} with the template of a Deployment, StatefulSet, DaemonSet or Job. If one of these has made the pod, print the keeper's manifest anew: it may not read them yet. Else have one of them make it, or run the keeper with --without-template`,
-  pod_changed: ({ again }) =>
-    `the pod is not as its template says. The log of the keeper names the container and what differs: write into the template what your platform adds, and have the pod made again: ${again}. If nobody of yours has changed it, somebody wants to read its secrets`,
-  version_older: ({ binding, secret }) =>
-    `the service shows it an older version than it has seen, as after a restored backup: letterlock secret write ${secret} --binding ${binding}`,
-  not_opened: ({ binding, secret }) =>
-    `its key does not open what was written: letterlock secret write ${secret} --binding ${binding}`,
-  writer_not_listed: ({ binding, secret }) =>
-    `none of the binding's writers has written it. Have one of them do it: letterlock secret write ${secret} --binding ${binding}`,
+    `it cannot compare ${pod} with the template of a Deployment, StatefulSet, DaemonSet or Job. If one of these created the pod, apply the keeper's manifest again so that the keeper may read it. Otherwise, create the pod from one of them, or run the keeper with --without-template`,
+  pod_changed: ({ recreate }) =>
+    `the pod is not as its template says. The keeper's log names the container and the difference. If your platform did not make that change, treat it as an attack. Otherwise, add it to the template and recreate the pod: ${recreate}`,
+  version_older: ({ write }) =>
+    `the service offers an older version than the keeper has already seen, as it does after a restore. Write the secret again: ${write}`,
+  not_opened: ({ write }) =>
+    `its key cannot decrypt the secret, or the binding does not list the secret as one with versions. Check the binding, and write the secret again: ${write}`,
+  writer_not_listed: ({ write }) =>
+    `the secret's writer is not listed in the binding. Have a listed writer write it again: ${write}`,
 };
 
-/** Requests for what is gone or was written again, or of a binding that all pods wait for, are no matter of keepers. */
+/**
+ * Finds the pod's open requests. A request stays open when the secret is rewritten, because the pod then needs the key of
+ * the newer version. Requests are ignored while the whole binding waits for something else.
+ */
 export function findAwaitedKeys(
+  { trustedKeys }: ObservedPod,
   bindings: readonly SelectingBinding[],
-  requests: readonly ObservedKeyRequest[],
+  { keyRequests, deliveries }: Pick<ObservedRecords, 'keyRequests' | 'deliveries'>,
 ): readonly AwaitedKey[] {
-  return bindings.flatMap((binding) => {
-    const { name, secrets = [], keepers, waiting } = binding;
-    if (keepers === undefined || waiting !== undefined) return [];
-    const isOpen = ({ secret, ver }: ObservedKeyRequest): boolean =>
-      ver !== undefined && secrets.some((each) => each.name === secret && each.version === ver);
-    return requests.filter((each) => each.binding === name && isOpen(each)).map((request) => ({ binding, request }));
+  return keyRequests.flatMap((request) => {
+    const { ver: requested } = request;
+    const binding = bindings.find(({ name }) => name === request.binding);
+    const secret = binding?.secrets?.find(({ name }) => name === request.secret);
+    if (binding?.keepers === undefined || binding.waiting !== undefined) return [];
+    if (secret?.version === undefined || requested === undefined) return [];
+    const delivery = deliveries.find((each) => each.binding === binding.name && each.secret === secret.name);
+    // A delivery from before the request went to an earlier key of the pod.
+    if (delivery !== undefined && (delivery.ver ?? 0) >= requested && delivery.at >= request.at) return [];
+    const keepers = binding.keepers
+      .filter(({ thumbprint }) => trustedKeys?.includes(thumbprint) ?? true)
+      .filter(({ thumbprint }) => secret.recipients?.includes(`k:${thumbprint}`) ?? true)
+      .map(({ name }) => name);
+    return [{ binding, request, keepers }];
   });
 }
 
-/** One that a keeper refuses comes first: it does not pass by itself. */
+/** Returns `KeeperRefused` if any request was refused, because a refusal needs a person to act. */
 export function keeperReasonOf(awaited: readonly AwaitedKey[]): 'KeeperRefused' | 'AwaitingKeeper' {
   return awaited.some(({ request }) => request.refused !== undefined) ? 'KeeperRefused' : 'AwaitingKeeper';
 }
 
-/** Names of the keepers any of whom is enough. */
+/** Lists the names of the keepers that the pod waits for. */
 export function keepersOf(awaited: readonly AwaitedKey[]): readonly string[] {
-  return [...new Set(awaited.flatMap(({ binding: { keepers = [] } }) => keepers))];
+  return [...new Set(awaited.flatMap(({ keepers }) => keepers))];
 }
 
-/** @returns undefined while a keeper may be about to pass them on */
+/** Explains why the pod has no key. @returns undefined while a keeper may be about to answer */
 export function findKeeperWait(
-  { namespace, name }: ObservedPod,
+  observed: ObservedPod,
   awaited: readonly AwaitedKey[],
   nowSeconds: number,
 ): Waiting | undefined {
-  const late = awaited.filter(({ request }) => nowSeconds - request.at >= quietSeconds);
-  const first = late.find(({ request }) => request.refused !== undefined) ?? late[0];
+  const first =
+    awaited.find(({ request }) => request.refused !== undefined) ??
+    awaited.find(({ request }) => nowSeconds - request.at >= quietSeconds);
   if (first === undefined) return undefined;
   const { secret, refused } = first.request;
-  const pod = `${namespace}/${name}`;
-  const binding = `${namespace}/${first.binding.name}`;
-  if (refused !== undefined) {
-    const why = refusals[refused]({ pod, binding, secret, again: `kubectl -n ${namespace} delete pod ${name}` });
-    return { reason: 'KeeperRefused', message: `A keeper does not pass the key of ${secret} on to ${pod}: ${why}` };
+  const pod = `${observed.namespace}/${observed.name}`;
+  const binding = `${observed.namespace}/${first.binding.name}`;
+  const write = `letterlock secret write ${secret} --binding ${binding}`;
+  if (first.keepers.length === 0) {
+    const message = `${secret} was not encrypted to any keeper that ${pod} trusts. Write it again: ${write}`;
+    return { reason: 'RewriteNeeded', message };
   }
-  const keepers = keepersOf([first]).join(', ');
-  const message = `${pod} waits for the key of ${secret}, which no keeper has passed on. Start one of them (${keepers}): letterlock keep --binding ${binding}`;
+  if (refused !== undefined) {
+    const why = refusals[refused]({ pod, binding, write, recreate: recreateCommand(observed) });
+    return { reason: 'KeeperRefused', message: `A keeper refuses to pass the key of ${secret} to ${pod}: ${why}` };
+  }
+  const message = `No keeper has answered ${pod}, which needs the key of ${secret} from ${first.keepers.join(' or ')}. If a keeper is running, read its log. Otherwise, start one: letterlock keep --binding ${binding}`;
   return { reason: 'AwaitingKeeper', message };
 }

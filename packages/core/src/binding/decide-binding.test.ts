@@ -18,8 +18,8 @@ const prefix = 'spiffe://prod.example/ns/shop/sa/';
 const key = { kty: 'EC', crv: 'P-256', x: 'x1', y: 'y1' };
 const at = 1_780_000_100;
 const given = { binding: 'orders-db', secret: 'db', ver: 7, at, opened: at };
-const opened: ObservedRecipient = { waiting: undefined, deliveries: [given] };
-const empty: ObservedRecipient = { waiting: undefined, deliveries: [] };
+const opened: ObservedRecipient = { waiting: undefined, deliveries: [given], isUsingSecrets: true };
+const empty: ObservedRecipient = { waiting: undefined, deliveries: [], isUsingSecrets: true };
 const observed: ObservedBinding = {
   nowSeconds: 1_790_000_000,
   publicKey: key,
@@ -261,6 +261,18 @@ describe('decideBinding()', () => {
       reason: 'Delivering',
     },
     { name: 'a pod that waits', recipients: [opened, { ...opened, waiting }], status: 'False', reason: 'KeysMissing' },
+    {
+      name: 'a pod that was sent it and has no files',
+      recipients: [opened, { ...opened, isUsingSecrets: false }],
+      status: 'False',
+      reason: 'Delivering',
+    },
+    {
+      name: 'a pod with a version that was written after the controller looked',
+      recipients: [{ ...empty, deliveries: [{ ...given, ver: 8 }] }],
+      status: 'True',
+      reason: 'Delivered',
+    },
     { name: 'every pod with it', recipients: [opened, opened], status: 'True', reason: 'Delivered' },
   ])('Delivered with $name is $status: $reason', ({ recipients, status, reason }) => {
     expect(conditionOf({ recipients }, 'Delivered')).toMatchObject({ status, reason });
@@ -268,7 +280,7 @@ describe('decideBinding()', () => {
 
   test('counts pods that have the latest version, and those that opened it', () => {
     const delivered: ObservedRecipient = {
-      waiting: undefined,
+      ...empty,
       deliveries: [{ binding: 'orders-db', secret: 'db', ver: 7, at }],
     };
     const { status } = decideBinding(binding, { ...observed, recipients: [opened, delivered, empty] });
@@ -277,9 +289,9 @@ describe('decideBinding()', () => {
 
   test('what was opened before the last write of what opens once was another', () => {
     const { ver: _, ...older } = { ...given, at: 1_779_999_999 };
-    const recipients = [{ waiting: undefined, deliveries: [older] }];
+    const recipients = [{ ...empty, deliveries: [older] }];
     expect(decideBinding(binding, { ...observed, recipients }).status).toMatchObject({ openedCount: 0 });
-    const newer = [{ waiting: undefined, deliveries: [{ ...older, at }] }];
+    const newer = [{ ...empty, deliveries: [{ ...older, at }] }];
     expect(decideBinding(binding, { ...observed, recipients: newer }).status).toMatchObject({ openedCount: 1 });
   });
 

@@ -148,9 +148,12 @@ function countedSecret(
   };
 }
 
-/** What opens once has no versions: what was given before the last write was another. */
+/**
+ * Checks whether a delivery is of the latest version. It can be of an even later one if the secret was rewritten after it was
+ * observed. A secret that opens once has no versions, so the time of the delivery decides.
+ */
 function isLatest({ secret, ver, at }: ObservedDelivery, { name, version, writtenAtSeconds }: ObservedSecret): boolean {
-  return secret === name && (ver === undefined ? at >= (writtenAtSeconds ?? 0) : ver === version);
+  return secret === name && (ver === undefined ? at >= (writtenAtSeconds ?? 0) : ver >= (version ?? Infinity));
 }
 
 /** Says whom writers encrypt to. Keepers and readers have keys of their own, whether the service is sealed or not. */
@@ -188,7 +191,11 @@ function deliveredOf(
   if (first !== undefined) {
     return { status: 'False', reason: first.reason, message: `${waiting.length} of ${count} pods: ${first.message}` };
   }
-  const has = Math.min(...rows.map(({ delivered }) => delivered));
+  // The service only knows that it sent a version. The pod's files show that the agent could use it.
+  const has = recipients.filter(
+    ({ isUsingSecrets, deliveries }) =>
+      isUsingSecrets && rows.every((row) => deliveries.some((each) => each.binding === name && isLatest(each, row))),
+  ).length;
   return has < count
     ? { status: 'False', reason: 'Delivering', message: `${has} of ${count} pods have the latest versions` }
     : { status: 'True', reason: 'Delivered', message: `${count} pods have the latest versions` };

@@ -1,4 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
+import { writePodDelivery } from '@letterlock/protocol';
 import { keepPod } from '../injection/index.ts';
 import { decideRecipient, type RecipientWorld } from './decide-recipient.ts';
 import { readObservedPod, type ObservedPod, type ObservedRecords, type SelectingBinding } from './observed-binding.ts';
@@ -147,7 +148,8 @@ describe('readObservedPod()', () => {
 
 describe('decideRecipient()', () => {
   test.each<{ name: string; change: Partial<RecipientWorld>; phase: string }>([
-    { name: 'has opened everything', change: {}, phase: 'Opened' },
+    { name: 'has opened everything', change: { pod: podWith({ hasFiles: true }) }, phase: 'Opened' },
+    { name: 'was sent everything, and has no files yet', change: {}, phase: 'Delivered' },
     { name: 'has failed', change: { pod: podWith({ hasFailed: true }) }, phase: 'Failed' },
     {
       name: 'has an agent that does not run',
@@ -178,7 +180,7 @@ describe('decideRecipient()', () => {
     { name: 'has not acknowledged', change: { records: { ...enrolled, deliveries: [delivery] } }, phase: 'Delivered' },
     {
       name: 'has an older version',
-      change: { bindings: [{ ...binding, secrets: [{ name: 'main', version: 4 }] }] },
+      change: { pod: podWith({ hasFiles: true }), bindings: [{ ...binding, secrets: [{ name: 'main', version: 4 }] }] },
       phase: 'Opened',
     },
     {
@@ -213,7 +215,7 @@ describe('decideRecipient()', () => {
 
   const writtenAt = (writtenAtSeconds: number): SelectingBinding => ({
     ...binding,
-    secrets: [{ ...written, writtenAtSeconds }],
+    secrets: [{ ...written, version: 1, writtenAtSeconds }],
   });
   const undelivered = { records: enrolled, bindings: [writtenAt(nowSeconds - 60)] };
   const late = podWith({ createdAtSeconds: nowSeconds - 10 });
@@ -226,7 +228,7 @@ describe('decideRecipient()', () => {
       change: { bindings: [unwritten], pod: { ...late, createdAtSeconds: nowSeconds - 9 } },
       reason: undefined,
     },
-    { name: 'not enrolled', change: { records: { ...enrolled, keyset: undefined } }, reason: 'ServerUnreachable' },
+    { name: 'not enrolled', change: { records: { ...enrolled, keyset: undefined } }, reason: 'AwaitingAgent' },
     {
       name: 'not enrolled, with an agent that the service refuses',
       change: {
@@ -247,22 +249,16 @@ describe('decideRecipient()', () => {
     },
     { name: 'selected by nothing', change: { bindings: [] }, reason: 'NoBinding' },
     { name: 'older than its binding', change: { bindings: [], missed: ['db'] }, reason: 'MadeBefore' },
-    { name: 'delivered, and without its files', change: {}, reason: 'FilesNotMade' },
+    { name: 'delivered, and without its files', change: {}, reason: 'AwaitingAgent' },
     {
       name: 'delivered, with an agent that was started again just now',
       change: { pod: podWith({ agentSinceSeconds: nowSeconds - 9 }) },
       reason: undefined,
     },
     {
-      name: 'delivered only just',
-      change: { records: { ...enrolled, deliveries: [{ ...opened, at: nowSeconds - 9 }] } },
-      reason: undefined,
-    },
-    { name: 'not delivered yet', change: { records: enrolled }, reason: undefined },
-    {
       name: 'not delivered ten seconds after the write',
       change: { records: enrolled, bindings: [writtenAt(nowSeconds - 10)] },
-      reason: 'ServerUnreachable',
+      reason: 'AwaitingAgent',
     },
     {
       name: 'not delivered nine seconds after the write',
@@ -287,7 +283,7 @@ describe('decideRecipient()', () => {
     {
       name: 'not enrolled, of a node whose clock is ahead',
       change: { records: { ...enrolled, keyset: undefined }, pod: podWith({ agentSinceSeconds: nowSeconds + 301 }) },
-      reason: 'ServerUnreachable',
+      reason: 'AwaitingAgent',
     },
     {
       name: 'for what another has opened',
@@ -330,12 +326,12 @@ describe('decideRecipient()', () => {
     ])('beside $mesh is told of the annotation $advice', ({ spec, advice }) => {
       const meshed = readObservedPod({ ...object, spec: { ...object.spec, ...spec } })!;
       const { waiting } = decide({ ...undelivered, records, pod: meshed });
-      expect(waiting?.reason).toBe('ServerUnreachable');
+      expect(waiting?.reason).toBe('AwaitingAgent');
       expect(/annotation (.*)$/.exec(waiting!.message)?.[1]).toBe(advice);
     });
   });
 
-  const kept: SelectingBinding = { ...binding, keepers: ['one', 'two'] };
+  const kept: SelectingBinding = { ...binding, keepers: ['one', 'two'].map((name) => ({ name, thumbprint: name })) };
   const asked = { binding: 'db', secret: 'main', ver: 3, kid: 'pod', at: nowSeconds - 10 };
   const asking = (change: object = {}, deliveries: ObservedRecords['deliveries'] = []) => ({
     records: { ...enrolled, deliveries, keyRequests: [{ ...asked, ...change }] },
@@ -382,7 +378,30 @@ describe('decideRecipient()', () => {
       phase: 'Enrolled',
       reason: undefined,
     },
-    { name: 'asked for what was written again', change: asking({ ver: 2 }), phase: 'Enrolled', reason: undefined },
+    {
+      name: 'is for a version that was since rewritten',
+      change: asking({ ver: 2 }),
+      phase: 'AwaitingKeeper',
+      reason: 'AwaitingKeeper',
+    },
+    {
+      name: 'is for a version that the controller has not seen yet',
+      change: asking({ ver: 4 }),
+      phase: 'AwaitingKeeper',
+      reason: 'AwaitingKeeper',
+    },
+    {
+      name: 'was followed by a delivery of that version',
+      change: asking({ at }, [opened]),
+      phase: 'Delivered',
+      reason: 'AwaitingAgent',
+    },
+    {
+      name: 'came from a restarted agent after a delivery of that version',
+      change: { ...asking({}, [opened]), pod: podWith({ hasFiles: true }) },
+      phase: 'AwaitingKeeper',
+      reason: 'AwaitingKeeper',
+    },
     {
       name: 'asked for what was written for no keeper',
       change: { ...asking(), bindings: [{ ...kept, waiting: { ...notWritten, reason: 'RewriteNeeded' } }] },
@@ -405,13 +424,13 @@ describe('decideRecipient()', () => {
         bindings: [{ ...kept, secrets: [{ ...written, recipients: ['k:pod'] }] }],
       },
       phase: 'Enrolled',
-      reason: undefined,
+      reason: 'AwaitingAgent',
     },
     {
       name: 'asked for what the service holds the key of',
       change: { ...asking(), bindings: [binding] },
       phase: 'Enrolled',
-      reason: undefined,
+      reason: 'AwaitingAgent',
     },
   ])('a pod with a request for a key that $name is $phase, and waits for $reason', ({ change, phase, reason }) => {
     const { status, waiting, requeueAfterSeconds } = decide(change);
@@ -423,33 +442,24 @@ describe('decideRecipient()', () => {
     expect(requeueAfterSeconds).toBe(change.pod?.hasEnded === true ? undefined : lookAgainSeconds);
   });
 
-  test('a pod that was passed its keys and makes no files of them may have an older agent', () => {
-    const help = 'An agent of a release without keepers opens none that they pass on';
-    expect(decide({ bindings: [kept] }).waiting).toMatchObject({
-      reason: 'FilesNotMade',
-      message: expect.stringContaining(help),
-    });
-    expect(decide().waiting?.message).not.toContain(help);
-  });
-
   test('says which keepers to start, and how', () => {
     expect(decide(asking()).waiting?.message).toBe(
-      'shop/orders-1 waits for the key of main, which no keeper has passed on. Start one of them (one, two): letterlock keep --binding shop/db',
+      'No keeper has answered shop/orders-1, which needs the key of main from one or two. If a keeper is running, read its log. Otherwise, start one: letterlock keep --binding shop/db',
     );
   });
 
   test.each([
     { refused: 'pod_gone', says: 'it finds no pod shop/orders-1 with this UID' },
     { refused: 'pod_not_selected', says: 'SecretBinding shop/db does not select shop/orders-1' },
-    { refused: 'agent_changed', says: 'Have the pod made again: kubectl -n shop delete pod orders-1' },
-    { refused: 'agent_image', says: 'the image of the agent is none that it was told to trust' },
-    { refused: 'key_not_logged', says: 'the agent is of an older release' },
+    { refused: 'agent_changed', says: 'recreate the pod: kubectl -n shop delete pod orders-1' },
+    { refused: 'agent_image', says: 'pass all digests of the image with --agent-image' },
+    { refused: 'key_not_logged', says: "could not confirm the pod's key" },
     { refused: 'version_older', says: 'letterlock secret write main --binding shop/db' },
     { refused: 'not_opened', says: 'letterlock secret write main --binding shop/db' },
     { refused: 'writer_not_listed', says: 'letterlock secret write main --binding shop/db' },
   ] as const)('tells why a keeper refuses, and what helps: $refused', ({ refused: reason, says }) => {
     const { waiting } = decide(asking({ refused: reason }));
-    expect(waiting?.message).toContain('A keeper does not pass the key of main on to shop/orders-1: ');
+    expect(waiting?.message).toContain('A keeper refuses to pass the key of main to shop/orders-1: ');
     expect(waiting?.message).toContain(says);
   });
 
@@ -484,14 +494,14 @@ describe('decideRecipient()', () => {
     {
       reason: 'agent_image',
       image: 'sha256:0f',
-      says: 'sha256:0f: whoever runs the service lists it in agent.image.digest',
+      says: 'add it to agent.image.platformDigests',
     },
-    { reason: 'agent_volumes', image: 'sha256:0f', says: 'not what the service injects now (agent_volumes)' },
+    { reason: 'agent_volumes', image: 'sha256:0f', says: 'differs from what the service injects now (agent_volumes)' },
     {
       reason: 'agent_container',
       image: 'sha256:0f',
       change: 'variable X, probably by somebody',
-      says: 'gets nothing (agent_container): variable X, probably by somebody. Then have the pod made again: kubectl',
+      says: 'receives nothing (agent_container): variable X, probably by somebody. Then recreate the pod: kubectl',
     },
   ])('tells people what is wrong with an agent: $reason', ({ says, ...refusal }) => {
     expect(decide({ records: { ...enrolled, keyset: undefined }, refusal }).waiting?.message).toContain(says);
@@ -500,8 +510,133 @@ describe('decideRecipient()', () => {
   test('looks again when the silence about a new pod ends, then seldom, and no more when it has its files', () => {
     const young = podWith({ createdAtSeconds: nowSeconds - 4 });
     expect(decide({ pod: young }).requeueAfterSeconds).toBe(6);
-    expect(decide({ records: enrolled }).requeueAfterSeconds).toBe(5);
+    expect(decide({ pod: podWith({ agentSinceSeconds: nowSeconds - 20 }) }).requeueAfterSeconds).toBe(5);
     expect(decide().requeueAfterSeconds).toBe(300);
     expect(decide({ pod: podWith({ hasFiles: true }) }).requeueAfterSeconds).toBeUndefined();
+  });
+});
+
+describe('a pod with a list of trusted keepers', () => {
+  const [first, second, mistyped] = ['A', 'E', 'I'].map((letter) => letter.repeat(43)) as [string, string, string];
+  const keepers = [
+    { name: 'first', thumbprint: first },
+    { name: 'second', thumbprint: second },
+  ];
+  const withKeepers: SelectingBinding = { ...binding, keepers, secrets: [{ ...written, recipients: [`k:${first}`] }] };
+  const requesting = { ...enrolled, keyRequests: [{ binding: 'db', secret: 'main', ver: 3, kid: 'pod', at }] };
+
+  function podTrusting(...ids: string[]): ObservedPod {
+    const env = [{ name: 'LETTERLOCK_DELIVERY', value: writePodDelivery({ files: [], keepers: ids }) }];
+    const spec = { ...object.spec, initContainers: [{ name: 'letterlock-agent', env }] };
+    return readObservedPod(keepPod({ ...object, spec } as never))!;
+  }
+
+  test('is Rejected and has opened nothing if it trusts none of them, although the secret was sent', () => {
+    const { status, waiting, isUsingSecrets } = decide({ pod: podTrusting(mistyped), bindings: [withKeepers] });
+    expect(status).toMatchObject({ phase: 'Rejected', message: waiting?.message });
+    expect(JSON.stringify(status)).not.toMatch(/openedAt/i);
+    expect(isUsingSecrets).toBe(false);
+    expect(waiting?.reason).toBe('KeepersNotTrusted');
+    expect(waiting?.message).toContain(`it trusts ${mistyped}, but first is ${first}, second is ${second}`);
+    expect(waiting?.message).toContain('correct or remove the annotation letterlock.dev/keepers');
+  });
+
+  test.each<{ when: string; change: Partial<RecipientWorld> }>([
+    { when: 'no keeper answers its request', change: { records: requesting } },
+    { when: 'the secret is not written yet', change: { records: enrolled, bindings: [{ ...unwritten, keepers }] } },
+    { when: 'it is already running', change: { pod: { ...podTrusting(mistyped), hasFiles: true } } },
+    { when: 'the service holds the key', change: { bindings: [binding] } },
+  ])('reports KeepersNotTrusted when $when', ({ change }) => {
+    const { status, waiting } = decide({ pod: podTrusting(mistyped), bindings: [withKeepers], ...change });
+    expect([status?.phase, waiting?.reason]).toEqual(['Rejected', 'KeepersNotTrusted']);
+  });
+
+  test('is Opened for a secret that opens once, which needs no keeper', () => {
+    const bindings = [{ ...binding, keepers: [], secrets: [{ ...written, opensOnce: true }] }];
+    expect(decide({ pod: { ...podTrusting(mistyped), hasFiles: true }, bindings }).status?.phase).toBe('Opened');
+  });
+
+  test('waits only for the keepers that it trusts and that can decrypt the secret', () => {
+    const { status } = decide({ pod: podTrusting(first, second), bindings: [withKeepers], records: requesting });
+    expect(status).toMatchObject({ phase: 'AwaitingKeeper', waitsFor: 'first' });
+  });
+
+  test('needs a new write if only a keeper that it does not trust can decrypt the secret', () => {
+    const { status, waiting } = decide({ pod: podTrusting(second), bindings: [withKeepers], records: requesting });
+    expect([status?.phase, waiting?.reason]).toEqual(['AwaitingWrite', 'RewriteNeeded']);
+  });
+});
+
+describe('a pod whose agent reports a problem', () => {
+  const reporting = (problem: string, secret = 'main'): ObservedRecords => ({
+    ...enrolled,
+    deliveries: [opened],
+    problems: [{ binding: 'db', secret, problem }],
+  });
+
+  describe.each([{ hasFiles: false }, { hasFiles: true }])('with hasFiles $hasFiles', (state) => {
+    test.each([
+      { problem: 'signer_not_trusted', says: 'signed by a key that the pod does not trust' },
+      { problem: 'plan_rejected', says: 'its delivery plan failed verification' },
+      { problem: 'not_in_plan', says: 'no signed delivery plan allows it' },
+      { problem: 'content_rejected', says: 'its content failed verification' },
+      { problem: 'constructor', says: 'does not know the reason' },
+    ])('is Rejected for $problem, and has not opened the secret', ({ problem, says }) => {
+      const { status, waiting } = decide({ pod: podWith(state), records: reporting(problem) });
+      expect([status?.phase, waiting?.reason, status?.lastOpenedAt]).toEqual(['Rejected', 'SecretRejected', undefined]);
+      expect(status?.message).toContain(says);
+      expect(status?.message).toContain('kubectl -n shop logs orders-1 -c letterlock-agent');
+    });
+
+    test('reports FilesNotMade at once if the agent cannot write its files', () => {
+      const { status, waiting } = decide({ pod: podWith(state), records: reporting('files_not_written') });
+      expect([status?.phase, waiting?.reason]).toEqual(['Delivered', 'FilesNotMade']);
+    });
+  });
+
+  test('is Opened if the secret has since been removed from the binding', () => {
+    const records = reporting('plan_rejected', 'removed');
+    expect(decide({ pod: podWith({ hasFiles: true }), records }).status?.phase).toBe('Opened');
+  });
+});
+
+describe('a pod whose agent is silent', () => {
+  const ago = (seconds: number): number => nowSeconds - seconds;
+  const runningFor = (seconds: number) => podWith({ createdAtSeconds: ago(3600), agentSinceSeconds: ago(seconds) });
+  const oldBinding = { ...binding, secrets: [{ ...written, writtenAtSeconds: ago(3600) }] };
+  const reasonOf = (change: Partial<RecipientWorld>) =>
+    decide({ pod: runningFor(3600), bindings: [oldBinding], ...change }).waiting?.reason;
+
+  describe.each([
+    { step: 'before it enrols', records: { ...enrolled, keyset: undefined }, fault: 'ServerUnreachable' },
+    { step: 'before it reads', records: enrolled, fault: 'ServerUnreachable' },
+    {
+      step: 'after it has read',
+      records: { ...enrolled, deliveries: [{ ...opened, at: ago(300) }] },
+      fault: 'FilesNotMade',
+    },
+  ])('$step', ({ records, fault }) => {
+    test('is only slow for the first five minutes', () => {
+      const reasons = [44, 45, 299, 300].map((seconds) => reasonOf({ records, pod: runningFor(seconds) }));
+      expect(reasons).toEqual([undefined, 'AwaitingAgent', 'AwaitingAgent', fault]);
+    });
+
+    test('is not blamed for the time during which the service was sealed', () => {
+      expect(reasonOf({ records, servingSinceSeconds: ago(299) })).toBe('AwaitingAgent');
+    });
+  });
+
+  test.each<{ when: string; change: Partial<RecipientWorld> }>([
+    { when: 'its secret was delivered recently', change: {} },
+    {
+      when: 'its secret is rewritten every few seconds',
+      change: { records: enrolled, bindings: [{ ...binding, secrets: [{ ...written, writtenAtSeconds: ago(1) }] }] },
+    },
+    {
+      when: 'a keeper may have only just answered',
+      change: { records: enrolled, bindings: [{ ...oldBinding, keepers: [{ name: 'one', thumbprint: 'one' }] }] },
+    },
+  ])('is not reported as a fault when $when', ({ change }) => {
+    expect(reasonOf(change)).toBe('AwaitingAgent');
   });
 });

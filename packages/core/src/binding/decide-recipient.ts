@@ -1,170 +1,166 @@
-/** From a pod with an agent and what was observed to the status of its SecretRecipient, and to why it waits. Pure. @module */
-import { meshProxies } from '@letterlock/protocol';
+/** Decides the status of a pod's SecretRecipient, and why the pod waits, from what the controller has observed. @module */
 import { findAwaitedKeys, findKeeperWait, type AwaitedKey } from './await-keeper.ts';
-import type { ObservedPod, ObservedRecords, SelectingBinding, Waiting } from './observed-binding.ts';
-import { givenOf, isForAnother, statusOf, type RecipientStatus } from './recipient-status.ts';
+import { explainSilence, measureAgentUptime, startingSeconds, type SilentPod } from './explain-silence.ts';
+import { findFilesProblem, findReportedRejections, findUntrustedSecrets, type Rejection } from './find-rejections.ts';
+import {
+  recreateCommand,
+  type ObservedPod,
+  type ObservedRecipient,
+  type ObservedRecords,
+  type Waiting,
+} from './observed-binding.ts';
+import { buildStatus, findDelivery, isForAnotherPod, type RecipientStatus } from './recipient-status.ts';
 
-/** Of an agent that is not as the service injects it. */
+/** Why the service refuses an agent that differs from what it injects. */
 export interface ObservedRefusal {
-  /** As in the service's log. */
+  /** The reason in the service's log. */
   readonly reason: string;
-  /** Digest of the image that it runs. Shape: `sha256:<hex>`. */
+  /** Digest of the image that the agent runs, as `sha256:<hex>`. */
   readonly image: string | undefined;
-  /** What somebody changed in its container, and what helps. */
+  /** What was changed in the agent's container, and what to do about it. */
   readonly change?: string;
 }
 
-export interface RecipientWorld {
-  readonly nowSeconds: number;
-  readonly pod: ObservedPod;
-  /** Undefined while sealed. */
+export interface RecipientWorld extends SilentPod {
+  /** Undefined while the service is sealed. */
   readonly records: ObservedRecords | undefined;
-  readonly bindings: readonly SelectingBinding[];
-  /** Names of bindings whose files the pod cannot have as it was made. */
+  /** Names of the bindings that match the pod, but that it was not injected for. */
   readonly missed: readonly string[];
-  /** Why the service would not have the pod's agent; undefined where it would, or where it is enrolled. */
+  /** Undefined if the service would accept the agent, or has already enrolled it. */
   readonly refusal: ObservedRefusal | undefined;
-  /** Where agents reach the service. */
-  readonly service: string;
-  /** Its recipient has no status yet. */
+  /** Whether the SecretRecipient has no status yet. */
   readonly isNew: boolean;
 }
 
-export interface RecipientDecision {
-  /** Undefined: what is there stays, since nothing is known. */
+export interface RecipientDecision extends ObservedRecipient {
+  /** Undefined keeps the current status, because nothing is known. */
   readonly status: RecipientStatus | undefined;
-  /** What to tell people at the pod. */
-  readonly waiting: Waiting | undefined;
   readonly requeueAfterSeconds: number | undefined;
-  /** Most pods have their files before there is anything to tell: for those one writing of the status is enough. */
+  /** Whether the first status can wait. Most pods have their files before there is anything to report, which saves writes. */
   readonly isStarting: boolean;
 }
 
-/** Nobody is alarmed about a pod that starts. */
+/** What stands between the pod and its secrets. */
+interface Obstacles {
+  readonly untrusted: readonly Rejection[];
+  readonly rejected: readonly Rejection[];
+  readonly filesProblem: Waiting | undefined;
+  readonly awaited: readonly AwaitedKey[];
+}
+
+/** A new pod gets no event during this time. */
 const quietSeconds = 10;
-/** So long an agent may take to reach the service on a node whose processors are full, as after a drain. */
-const startingSeconds = 45;
 const soonSeconds = 5;
-const sayAgainSeconds = 300;
-/** Certificates are valid for so long before they are made: a smaller difference of clocks hurts nobody. */
-const clockToleranceSeconds = 300;
-const unknown: ObservedRecords = { keyset: undefined, chain: undefined, deliveries: [], keyRequests: [] };
+const repeatSeconds = 300;
+const noRecords: ObservedRecords = { keyset: undefined, chain: undefined, deliveries: [], keyRequests: [] };
+const noObstacles: Obstacles = { untrusted: [], rejected: [], filesProblem: undefined, awaited: [] };
 
 export function decideRecipient(world: RecipientWorld): RecipientDecision {
-  const { pod, records, nowSeconds } = world;
-  const awaited = pod.hasEnded ? [] : findAwaitedKeys(world.bindings, records?.keyRequests ?? []);
+  const { pod, bindings, nowSeconds, records = noRecords } = world;
+  const found = findObstacles(world, records);
+  const obstacles = pod.hasEnded ? noObstacles : found;
+  const { awaited, filesProblem } = obstacles;
   const needsFiles = !pod.hasEnded && !pod.hasFiles;
-  // A pod that has its files can wait for the key of a newer version.
-  const isWaiting = needsFiles || awaited.length > 0;
-  const age = nowSeconds - pod.createdAtSeconds;
-  const find = (): Waiting | undefined =>
-    needsFiles ? waitingOf(world, awaited) : findKeeperWait(pod, awaited, nowSeconds);
-  const waiting = isWaiting && age >= quietSeconds ? find() : undefined;
+  const rejection = (obstacles.untrusted[0] ?? obstacles.rejected[0])?.waiting;
+  // A pod that has its files can still fail to get a newer version.
+  const isWaiting = needsFiles || awaited.length > 0 || rejection !== undefined || filesProblem !== undefined;
+  const ageSeconds = nowSeconds - pod.createdAtSeconds;
+  const explain = (): Waiting | undefined =>
+    needsFiles
+      ? explainMissingFiles(world, obstacles)
+      : (rejection ?? filesProblem ?? findKeeperWait(pod, awaited, nowSeconds));
+  const waiting = isWaiting && ageSeconds >= quietSeconds ? explain() : undefined;
+
+  // The service records a version as opened when it sends it. A running pod may have opened it under an earlier binding.
+  const unopened = [...found.rejected, ...(pod.hasFiles ? [] : found.untrusted)];
+  const deliveries = records.deliveries.map((delivery) => {
+    const { opened: _, ...sent } = delivery;
+    return unopened.some(({ binding, secret }) => binding === sent.binding && secret === sent.secret) ? sent : delivery;
+  });
+  const isUsingSecrets = !needsFiles && rejection === undefined && filesProblem === undefined;
+  const facts = { pod, bindings, records: { ...records, deliveries }, waiting, awaited, rejection, isUsingSecrets };
   return {
-    status: records === undefined && !world.isNew ? undefined : statusOf(world, records ?? unknown, waiting, awaited),
+    status: world.records === undefined && !world.isNew ? undefined : buildStatus(facts),
     waiting,
-    requeueAfterSeconds: isWaiting ? lookAgainSeconds(age, waiting) : undefined,
-    isStarting: needsFiles && waiting === undefined && age < startingSeconds,
+    deliveries,
+    isUsingSecrets,
+    requeueAfterSeconds: isWaiting ? chooseRequeueSeconds(ageSeconds, waiting) : undefined,
+    isStarting: needsFiles && waiting === undefined && ageSeconds < startingSeconds,
   };
 }
 
-function lookAgainSeconds(age: number, waiting: Waiting | undefined): number {
-  if (age < quietSeconds) return quietSeconds - age;
-  // Time alone makes a reason of it.
-  return waiting === undefined ? soonSeconds : sayAgainSeconds;
+function findObstacles({ pod, bindings }: RecipientWorld, records: ObservedRecords): Obstacles {
+  // A report outlives the secret's removal from the binding.
+  const problems = (records.problems ?? []).filter(({ binding, secret }) =>
+    bindings.some(({ name, secrets = [] }) => name === binding && secrets.some((each) => each.name === secret)),
+  );
+  return {
+    untrusted: findUntrustedSecrets(pod, bindings),
+    rejected: findReportedRejections(pod, problems),
+    filesProblem: findFilesProblem(pod, problems),
+    awaited: findAwaitedKeys(pod, bindings, records),
+  };
 }
 
-/** The first reason wins: it is the one to act on first. */
-function waitingOf(
-  { pod, records, bindings, missed, refusal, nowSeconds, service }: RecipientWorld,
-  awaited: readonly AwaitedKey[],
-): Waiting | undefined {
+function chooseRequeueSeconds(ageSeconds: number, waiting: Waiting | undefined): number {
+  if (ageSeconds < quietSeconds) return quietSeconds - ageSeconds;
+  // A reason can appear without any change, just because time passes.
+  return waiting === undefined ? soonSeconds : repeatSeconds;
+}
+
+/** Returns the reason that a person should act on first. */
+function explainMissingFiles(world: RecipientWorld, obstacles: Obstacles): Waiting | undefined {
+  const { pod, records, bindings, missed, refusal, nowSeconds } = world;
   const place = `${pod.namespace}/${pod.name}`;
-  const log = `kubectl -n ${pod.namespace} logs ${pod.name} -c letterlock-agent`;
   if (records === undefined) {
     return { reason: 'Sealed', message: 'The service is sealed: unseal it with "letterlock unseal"' };
   }
   if (missed.length > 0) {
-    const message = `${place} was made before SecretBinding ${missed[0]} selected it, whose files belong to another place or fewer containers. Have it made again: kubectl -n ${pod.namespace} delete pod ${pod.name}`;
+    const message = `${place} was created before SecretBinding ${missed[0]} selected it, and its mounts or trusted keepers do not fit that binding. Recreate the pod: ${recreateCommand(pod)}`;
     return { reason: 'MadeBefore', message };
   }
-  const ofBinding = bindings.find(({ waiting }) => waiting !== undefined)?.waiting;
-  if (ofBinding !== undefined) return ofBinding;
-  const aheadSeconds = clockDifference(pod, nowSeconds);
-  const since = pod.agentSinceSeconds;
-  const hasRun = (seconds: number): boolean =>
-    since !== undefined && (aheadSeconds !== 0 || nowSeconds - since >= seconds);
-  const hadTime = hasRun(quietSeconds);
-  const isLate = hasRun(startingSeconds);
+  const known = obstacles.untrusted[0]?.waiting ?? bindings.find(({ waiting }) => waiting !== undefined)?.waiting;
+  if (known !== undefined) return known;
   if (records.keyset === undefined) {
-    if (refusal !== undefined && (hadTime || refusal.change !== undefined)) {
-      return { reason: 'Refused', message: refusalMessage(pod, refusal) };
-    }
-    if (!isLate) return undefined;
-    const message = `The agent of ${place} has not enrolled: it cannot reach ${service}, or is refused there. See which and why with: ${log}${meshAdvice(pod)}`;
-    return { reason: 'ServerUnreachable', message };
+    // The kubelet reports the image only once the container runs, but a changed container is visible at once.
+    const hasRun = (measureAgentUptime(pod, nowSeconds) ?? 0) >= quietSeconds;
+    const isRefused = refusal !== undefined && (hasRun || refusal.change !== undefined);
+    return isRefused ? { reason: 'Refused', message: explainRefusal(pod, refusal) } : explainSilence(world, records);
   }
-  const taken = bindings
-    .flatMap((binding) => (binding.secrets ?? []).map((secret) => ({ binding, secret })))
-    .find(
-      ({ binding, secret }) =>
-        (secret.isTaken === true || isForAnother(records, binding, secret)) &&
-        givenOf(records, binding, secret) === undefined,
-    );
-  if (taken !== undefined) {
-    const what = taken.secret.isTaken === true ? 'Another pod has opened' : 'Another pod was written';
-    const message = `${what} ${taken.secret.name}, which opens once: letterlock secret write ${taken.secret.name} --binding ${pod.namespace}/${taken.binding.name}`;
-    return { reason: 'NotWritten', message };
-  }
-  if (awaited.length > 0) return findKeeperWait(pod, awaited, nowSeconds);
-  const given = bindings.flatMap((binding) =>
-    (binding.secrets ?? []).map((secret) => givenOf(records, binding, secret)),
-  );
-  const isSettled = given.every((delivery) => delivery !== undefined && nowSeconds - delivery.at >= quietSeconds);
   if (bindings.length === 0) {
     const message = `No SecretBinding selects ${place}: kubectl letterlock explain pod ${pod.name} -n ${pod.namespace}`;
     return { reason: 'NoBinding', message };
   }
-  const isWrittenLong = bindings.some(({ secrets = [] }) =>
-    secrets.some(({ writtenAtSeconds: at }) => at !== undefined && nowSeconds - at >= quietSeconds),
-  );
-  if (isLate && isWrittenLong && given.every((delivery) => delivery === undefined)) {
-    if (aheadSeconds === 0) {
-      const message = `The agent of ${place} has enrolled and reads nothing: allow it to reach ${service}, and see why with: ${log}${meshAdvice(pod)}`;
-      return { reason: 'ServerUnreachable', message };
-    }
-    const difference = `${Math.floor(Math.abs(aheadSeconds) / 60)} minutes ${aheadSeconds > 0 ? 'ahead' : 'behind'}`;
-    const message = `The clock of node ${pod.nodeName ?? ''} is at least ${difference}, so that the agent of ${place} trusts no certificate: set it, and see what the agent says with: ${log}`;
-    return { reason: 'ClockWrong', message };
-  }
-  // An agent in back-off makes none, whatever it was given: the kubelet says that, and why.
-  if (given.length === 0 || !isSettled || !hadTime) return undefined;
-  const isPassedOn = bindings.some(({ keepers }) => keepers !== undefined);
-  const older = `. An agent of a release without keepers opens none that they pass on; then have the pod made again: kubectl -n ${pod.namespace} delete pod ${pod.name}`;
-  const message = `${place} has every secret, and not every file can be made of them: see which and why with: ${log}${isPassedOn ? older : ''}`;
-  return { reason: 'FilesNotMade', message };
+  const reported = obstacles.rejected[0]?.waiting ?? obstacles.filesProblem ?? findTakenSecret(world, records);
+  if (reported !== undefined) return reported;
+  const { awaited } = obstacles;
+  return awaited.length > 0 ? findKeeperWait(pod, awaited, nowSeconds) : explainSilence(world, records);
 }
 
-function meshAdvice({ lateProxy }: ObservedPod): string {
-  if (lateProxy === undefined) return '';
-  return `. Its mesh may lead its traffic to ${lateProxy}, which starts only after the agent: list both ports in the pod's annotation ${meshProxies.get(lateProxy)}`;
+/** Explains a secret that opens once and went to another pod. */
+function findTakenSecret({ pod, bindings }: RecipientWorld, records: ObservedRecords): Waiting | undefined {
+  const taken = bindings
+    .flatMap((binding) => (binding.secrets ?? []).map((secret) => ({ binding, secret })))
+    .find(
+      ({ binding, secret }) =>
+        (secret.isTaken === true || isForAnotherPod(records, binding, secret)) &&
+        findDelivery(records, binding, secret) === undefined,
+    );
+  if (taken === undefined) return undefined;
+  const { name, isTaken } = taken.secret;
+  const what = isTaken === true ? `Another pod has opened ${name}` : `Another pod is the recipient of ${name}`;
+  const message = `${what}, which opens once: letterlock secret write ${name} --binding ${pod.namespace}/${taken.binding.name}`;
+  return { reason: 'NotWritten', message };
 }
 
-/** How far the node is ahead at least, by its report of when the agent began; 0 for what hurts nobody. */
-function clockDifference({ agentSinceSeconds, createdAtSeconds }: ObservedPod, nowSeconds: number): number {
-  if (agentSinceSeconds === undefined) return 0;
-  const ahead = agentSinceSeconds - nowSeconds;
-  const behind = createdAtSeconds - agentSinceSeconds;
-  if (ahead > clockToleranceSeconds) return ahead;
-  return behind > clockToleranceSeconds ? -behind : 0;
-}
-
-function refusalMessage({ namespace, name }: ObservedPod, { reason, image, change }: ObservedRefusal): string {
-  const again = `kubectl -n ${namespace} delete pod ${name}`;
+function explainRefusal(pod: ObservedPod, { reason, image, change }: ObservedRefusal): string {
+  const agent = `agent of ${pod.namespace}/${pod.name}`;
+  const recreate = recreateCommand(pod);
   if (change !== undefined) {
-    return `The agent of ${namespace}/${name} is not as the service injects it, and gets nothing (${reason}): ${change}. Then have the pod made again: ${again}`;
+    return `The ${agent} differs from what the service injects, and receives nothing (${reason}): ${change}. Then recreate the pod: ${recreate}`;
   }
-  return reason === 'agent_image'
-    ? `The service does not know the image of the agent of ${namespace}/${name}, ${image ?? 'which has no digest'}: whoever runs the service lists it in agent.image.digest or agent.formerDigests of the chart. If the pod is older than an upgrade, have it made again: ${again}`
-    : `The agent of ${namespace}/${name} is not what the service injects now (${reason}). Have the pod made again: ${again}`;
+  if (reason !== 'agent_image') {
+    return `The ${agent} differs from what the service injects now (${reason}). Recreate the pod: ${recreate}`;
+  }
+  return `The ${agent} runs an image that the service does not list: ${image ?? 'it has no digest'}. CRI-O can report the digest of one platform's image. If "letterlock image digests" prints this digest for the agent's image, add it to agent.image.platformDigests in the chart's values. If the pod is older than an upgrade, add it to agent.formerDigests, or recreate the pod: ${recreate}`;
 }

@@ -1,6 +1,16 @@
 /** What the controller observes of a binding, and the words of its status. @module */
 import { dateOfSeconds } from '@letterlock/crypto';
-import { agentContainerName, fieldsOf, isRunning, itemsOf, kubernetesGroup, meshProxies } from '@letterlock/protocol';
+import {
+  agentContainerName,
+  agentVariables,
+  fieldsOf,
+  isRunning,
+  itemsOf,
+  kubernetesGroup,
+  meshProxies,
+  readPodDelivery,
+  type Fields,
+} from '@letterlock/protocol';
 import type { DeliveryRecord, KeyRequest } from '../envelopes/delivery-record.ts';
 
 /** What a pod was given of one secret; `ver` is absent for what opens once. */
@@ -11,6 +21,7 @@ export type ObservedKeyRequest = Pick<KeyRequest, 'binding' | 'secret' | 'ver' |
 /** What the store says of one secret; undefined version: never written. */
 export interface ObservedSecret {
   readonly name: string;
+  readonly opensOnce?: boolean;
   readonly version?: number;
   readonly writtenAtSeconds?: number;
   /** Who wrote it: `sa:<namespace>/<name>`, or the id of an identity. */
@@ -29,7 +40,10 @@ export interface ObservedSecret {
 /** One pod, as far as a binding's status counts it. */
 export interface ObservedRecipient {
   readonly waiting: Waiting | undefined;
+  /** A secret that the agent rejected does not count as opened. */
   readonly deliveries: readonly ObservedDelivery[];
+  /** Whether the pod has its files, and its agent has accepted everything that it was sent. */
+  readonly isUsingSecrets: boolean;
 }
 
 export interface ObservedBinding {
@@ -72,6 +86,9 @@ export type WaitingReason =
   | 'NotWritten'
   | 'AwaitingKeeper'
   | 'KeeperRefused'
+  | 'KeepersNotTrusted'
+  | 'SecretRejected'
+  | 'AwaitingAgent'
   | 'KeysMissing'
   | 'FilesNotMade'
   | 'RewriteNeeded'
@@ -116,8 +133,8 @@ export interface SelectingBinding {
   readonly secrets: readonly ObservedSecret[] | undefined;
   /** Why all of its pods wait. */
   readonly waiting: Waiting | undefined;
-  /** Names of those who pass its keys on; undefined where the service holds the key. */
-  readonly keepers?: readonly string[] | undefined;
+  /** Undefined if the service holds the key. */
+  readonly keepers?: readonly { readonly name: string; readonly thumbprint: string }[] | undefined;
 }
 
 /**
@@ -146,6 +163,8 @@ export interface ObservedPod {
   readonly lateProxy: string | undefined;
   /** Names of bindings that the pod limits itself to. */
   readonly onlyBindings: readonly string[] | undefined;
+  /** Ids of the only keepers and writers that its agent trusts; undefined if it has no such list. */
+  readonly trustedKeys: readonly string[] | undefined;
 }
 
 const bindingAnnotation = `${kubernetesGroup}/binding`;
@@ -156,7 +175,8 @@ const passing: ReadonlySet<string> = new Set(['ContainerCreating', 'PodInitializ
 export function readObservedPod(value: unknown): ObservedPod | undefined {
   const object = fieldsOf(value);
   const [metadata, spec, status] = [fieldsOf(object['metadata']), fieldsOf(object['spec']), fieldsOf(object['status'])];
-  if (!itemsOf(spec['initContainers']).some(({ name }) => name === agentContainerName)) return undefined;
+  const container = itemsOf(spec['initContainers']).find(({ name }) => name === agentContainerName);
+  if (container === undefined) return undefined;
   const agent = itemsOf(status['initContainerStatuses']).find(({ name }) => name === agentContainerName) ?? {};
   const state = fieldsOf(agent['state']);
   const phase = status['phase'];
@@ -179,7 +199,31 @@ export function readObservedPod(value: unknown): ObservedPod | undefined {
     agentSinceSeconds: secondsOf(fieldsOf(state['running'])['startedAt']),
     lateProxy: [...meshProxies.keys()].find((proxy) => itemsOf(spec['containers']).some(({ name }) => name === proxy)),
     onlyBindings: typeof only === 'string' ? only.split(',').map((name) => name.trim()) : undefined,
+    trustedKeys: readTrustedKeys(container),
   };
+}
+
+/** Returns the command that shows the log of the pod's agent. */
+export function agentLogCommand({ namespace, name }: ObservedPod): string {
+  return `kubectl -n ${namespace} logs ${name} -c ${agentContainerName}`;
+}
+
+/** Returns the command that deletes the pod, so that its controller recreates it. */
+export function recreateCommand({ namespace, name }: ObservedPod): string {
+  return `kubectl -n ${namespace} delete pod ${name}`;
+}
+
+/** Reads the agent's own setting, because the pod's annotation can be edited afterwards without any effect. */
+function readTrustedKeys(agent: Fields): readonly string[] | undefined {
+  const delivery = itemsOf(agent['env']).find(({ name }) => name === agentVariables.delivery)?.['value'];
+  // Each change of a pod has all pods of its binding read again, and most of them have no list.
+  if (typeof delivery !== 'string' || !delivery.includes('"keepers"')) return undefined;
+  try {
+    return readPodDelivery(delivery).keepers;
+  } catch {
+    // The service refuses such an agent, and the status says that instead.
+    return undefined;
+  }
 }
 
 function secondsOf(time: unknown): number | undefined {

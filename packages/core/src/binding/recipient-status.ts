@@ -1,4 +1,4 @@
-/** The status of a SecretRecipient: how far the pod is, and which versions it was given. Pure. @module */
+/** Builds the status of a SecretRecipient: the pod's phase, and the versions that it has received. @module */
 import { keeperReasonOf, keepersOf, type AwaitedKey } from './await-keeper.ts';
 import {
   timeOf,
@@ -11,12 +11,20 @@ import {
 } from './observed-binding.ts';
 
 export type RecipientPhase =
-  'Injected' | 'Enrolled' | 'AwaitingWrite' | 'AwaitingKeeper' | 'KeeperRefused' | 'Delivered' | 'Opened' | 'Failed';
+  | 'Injected'
+  | 'Enrolled'
+  | 'AwaitingWrite'
+  | 'AwaitingKeeper'
+  | 'KeeperRefused'
+  | 'Rejected'
+  | 'Delivered'
+  | 'Opened'
+  | 'Failed';
 
 export interface RecipientStatus {
   readonly phase: RecipientPhase;
   readonly message: string;
-  /** Names of keepers, any of whom is enough. */
+  /** Names of keepers, any one of which is enough. */
   readonly waitsFor?: string;
   readonly keyset?: string;
   readonly chain?: readonly string[];
@@ -32,65 +40,67 @@ export interface RecipientVersion {
   readonly openedAt?: string;
 }
 
-/** What the definition allows. */
-const mostVersions = 256;
-const messageCharacters = 1024;
+/** Limits of the CustomResourceDefinition. */
+const maxVersions = 256;
+const maxMessageLength = 1024;
 
-/** A pod, and the bindings that select it. */
-interface BoundPod {
+interface RecipientFacts {
   readonly pod: ObservedPod;
   readonly bindings: readonly SelectingBinding[];
+  readonly records: ObservedRecords;
+  readonly waiting: Waiting | undefined;
+  readonly awaited: readonly AwaitedKey[];
+  /** Why the agent does not accept one of its secrets. */
+  readonly rejection: Waiting | undefined;
+  readonly isUsingSecrets: boolean;
 }
 
-export function statusOf(
-  { pod, bindings }: BoundPod,
-  records: ObservedRecords,
-  waiting: Waiting | undefined,
-  awaited: readonly AwaitedKey[],
-): RecipientStatus {
-  const versions = versionsOf(bindings, records);
+export function buildStatus(facts: RecipientFacts): RecipientStatus {
+  const { bindings, records, waiting, awaited } = facts;
   const opened = records.deliveries.flatMap(({ opened: at }) => (at === undefined ? [] : [at]));
-  const isLate = waiting?.reason === 'AwaitingKeeper' || waiting?.reason === 'KeeperRefused';
-  const { phase, message } = phaseOf({ pod, bindings }, records, awaited, isLate);
+  const { phase, message } = decidePhase(facts);
   return {
     phase,
-    message: (waiting?.message ?? message).slice(0, messageCharacters),
+    message: (waiting?.message ?? message).slice(0, maxMessageLength),
     ...(phase === 'AwaitingKeeper' || phase === 'KeeperRefused'
-      ? { waitsFor: keepersOf(awaited).join(', ').slice(0, messageCharacters) }
+      ? { waitsFor: keepersOf(awaited).join(', ').slice(0, maxMessageLength) }
       : {}),
     ...(records.keyset === undefined ? {} : { keyset: records.keyset }),
     ...(records.chain === undefined ? {} : { chain: records.chain }),
     ...(opened.length === 0 ? {} : { lastOpenedAt: timeOf(Math.max(...opened)) }),
-    versions,
+    versions: listVersions(bindings, records),
   };
 }
 
-/** @param isLate - a keeper has let it wait too long */
-function phaseOf(
-  { pod, bindings }: BoundPod,
-  records: ObservedRecords,
-  awaited: readonly AwaitedKey[],
-  isLate: boolean,
-): { readonly phase: RecipientPhase; readonly message: string } {
+function decidePhase(facts: RecipientFacts): { readonly phase: RecipientPhase; readonly message: string } {
+  const { pod, bindings, records, waiting, awaited, rejection } = facts;
   if (pod.hasFailed) return { phase: 'Failed', message: 'The pod has failed' };
   if (pod.agentFailure !== undefined) {
     return { phase: 'Failed', message: `The agent does not run: ${pod.agentFailure}` };
   }
-  if (isLate) return { phase: keeperReasonOf(awaited), message: '' };
+  if (rejection !== undefined) return { phase: 'Rejected', message: rejection.message };
+  if (waiting?.reason === 'AwaitingKeeper' || waiting?.reason === 'KeeperRefused') {
+    return { phase: waiting.reason, message: '' };
+  }
+  if (waiting?.reason === 'RewriteNeeded' && awaited.length > 0) return { phase: 'AwaitingWrite', message: '' };
   const secrets = bindings.flatMap((binding) => (binding.secrets ?? []).map((secret) => ({ binding, secret })));
   const isKnown = secrets.length > 0 && bindings.every((binding) => binding.secrets !== undefined);
-  const given = secrets.map(({ binding, secret }) => givenOf(records, binding, secret));
-  if (isKnown && given.every((each) => each?.opened !== undefined)) return { phase: 'Opened', message: '' };
-  if (isKnown && given.every((each) => each !== undefined)) {
+  const deliveries = secrets.map(({ binding, secret }) => findDelivery(records, binding, secret));
+  if (isKnown && deliveries.every((delivery) => delivery?.opened !== undefined)) {
+    return facts.isUsingSecrets
+      ? { phase: 'Opened', message: '' }
+      : { phase: 'Delivered', message: 'The pod has not reported its files yet' };
+  }
+  if (isKnown && deliveries.every((delivery) => delivery !== undefined)) {
     return { phase: 'Delivered', message: 'Not every secret was acknowledged yet' };
   }
   if (records.keyset === undefined) return { phase: 'Injected', message: '' };
-  const unwritten = secrets.filter(
+  const needsWrite = secrets.some(
     ({ binding, secret }, index) =>
-      given[index] === undefined &&
-      (isUnwritten(secret) || isForAnother(records, binding, secret) || binding.waiting !== undefined),
+      deliveries[index] === undefined &&
+      (isUnwritten(secret) || isForAnotherPod(records, binding, secret) || binding.waiting !== undefined),
   );
-  if (unwritten.length > 0) return { phase: 'AwaitingWrite', message: '' };
+  if (needsWrite) return { phase: 'AwaitingWrite', message: '' };
   return { phase: awaited.length > 0 ? keeperReasonOf(awaited) : 'Enrolled', message: '' };
 }
 
@@ -98,8 +108,8 @@ function isUnwritten({ version, gone, isTaken }: ObservedSecret): boolean {
   return version === undefined || gone !== undefined || isTaken === true;
 }
 
-/** All that was given, and what is still to be. */
-function versionsOf(
+/** Lists every secret that the pod has received or is due to receive. */
+function listVersions(
   bindings: readonly SelectingBinding[],
   { deliveries }: ObservedRecords,
 ): readonly RecipientVersion[] {
@@ -118,12 +128,12 @@ function versionsOf(
   }
   return [...rows.entries()]
     .toSorted(([one], [other]) => (one < other ? -1 : 1))
-    .slice(0, mostVersions)
+    .slice(0, maxVersions)
     .map(([, row]) => row);
 }
 
-/** Of whatever version: a pod that waits for an update has its secret. */
-export function givenOf(
+/** Finds the pod's delivery of a secret in any version: a pod that waits for an update still has the secret. */
+export function findDelivery(
   { deliveries }: ObservedRecords,
   { name }: SelectingBinding,
   secret: ObservedSecret,
@@ -131,13 +141,13 @@ export function givenOf(
   return deliveries.find((delivery) => delivery.binding === name && delivery.secret === secret.name);
 }
 
-/** Written to the key of one pod, which is not this one's: that pod is gone, or its agent began anew. */
-export function isForAnother(
+/** Checks whether a secret was encrypted to the key of another pod, or to an earlier key of this pod's agent. */
+export function isForAnotherPod(
   { keyRequests }: ObservedRecords,
   { name }: SelectingBinding,
   { name: secret, version, recipients = [] }: ObservedSecret,
 ): boolean {
   const request = keyRequests.find((each) => each.binding === name && each.secret === secret);
-  const isToOne = version !== undefined && request !== undefined && request.ver === undefined;
-  return isToOne && !recipients.includes(`k:${request.kid}`);
+  const isForOnePod = version !== undefined && request !== undefined && request.ver === undefined;
+  return isForOnePod && !recipients.includes(`k:${request.kid}`);
 }

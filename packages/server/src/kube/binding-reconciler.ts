@@ -69,7 +69,7 @@ export function createBindingReconciler(view: ControllerView): Reconcile {
       recipientPrefix: workloadSelectorOf({ td, ns: binding.namespace, sa: '' }),
     };
     const { name } = binding;
-    const keepers = binding.keyHeldBy === 'Pod' ? binding.holders.map((keeper) => keeper.name) : undefined;
+    const keepers = binding.keyHeldBy === 'Pod' ? binding.holders : undefined;
     remember(key, { name, secrets, waiting: findWaiting(binding, { ...facts, recipients: pods }), keepers }, pods);
     const decision = decideBinding(binding, { ...facts, recipients: pods.flatMap(recipientOf) });
     // Sealed, the key is not known: what the status says of it stays.
@@ -85,9 +85,7 @@ export function createBindingReconciler(view: ControllerView): Reconcile {
 
   function recipientOf(object: KeptPod): readonly ObservedRecipient[] {
     const gathered = gatherRecipient(view, object);
-    if (gathered === undefined) return [];
-    const deliveries = options.unsealed()?.recordsOf(gathered.pod.uid).deliveries ?? [];
-    return [{ waiting: gathered.decision.waiting, deliveries }];
+    return gathered === undefined ? [] : [gathered.decision];
   }
 
   /** What a binding is shows at its pods. */
@@ -146,7 +144,7 @@ async function observeSecrets(
   const observed: ObservedSecret[] = [];
   for (const { name, opens } of binding.secrets) {
     const path = bindingPathOf(binding.namespace, binding.name, name);
-    observed.push({ name, ...(await sources.secretOf(path, opens)) });
+    observed.push({ name, opensOnce: opens === 'Once', ...(await sources.secretOf(path, opens)) });
   }
   const deliveries = pods.flatMap(({ metadata: { uid } }) => sources.recordsOf(uid).deliveries);
   return withMissingKeys(binding, observed, deliveries);

@@ -77,6 +77,8 @@ export interface ControllerView {
   readonly observed: Map<string, SelectingBinding>;
   /** UIDs of pods that ask for an agent and have none. */
   readonly leftOut: Set<string>;
+  /** When this replica was last unsealed. Agents could not be served before, so their silence until then means nothing. */
+  readonly servingSinceSeconds: () => number | undefined;
   /** Makes the recipient of a pod be looked at. @param key - `namespace/name` of the pod */
   readonly touchRecipient: (key: string) => void;
 }

@@ -138,7 +138,8 @@ describe('the controller', () => {
     });
     const delivery = { binding: 'db', secret: 'db', ver: 7, at: 1_790_000_000, opened: 1_790_000_000 };
     records.set(uid, { keyset: 'k', chain: ['c'], deliveries: [delivery], keyRequests: [] });
-    await until(async () => (await phase()) === 'Opened');
+    // The kubelet has not reported the files, so the pod is not `Opened` yet.
+    await until(async () => (await phase()) === 'Delivered');
     expect((await read(api, `${recipients}/orders-1`))?.['status']).toMatchObject({ keyset: 'k', chain: ['c'] });
     await until(async () => (await read(api, `${bindings}/db`))?.['status']?.['openedCount'] === 1);
     expect((await read(api, `${bindings}/db`))?.['status']).toMatchObject({
@@ -191,6 +192,47 @@ describe('the controller', () => {
     expect(told).not.toContain('key made');
   });
 
+  test('a secret that the agent rejected shows in the recipient, the binding and a warning', async () => {
+    const { api, controller, facts, records } = start();
+    facts.secret = { version: 7, recipients: ['k:id'] };
+    const keepers = [{ name: 'shop-keeper', thumbprint: 'id' }];
+    await api.ask({ method: 'POST', path: bindings, body: binding({ keyHeldBy: 'Pod', keepers }) });
+    const made = (await api.ask({ method: 'POST', path: pods, body: withAgent('orders-1', 'orders') })) as {
+      metadata: { uid: string };
+    };
+    records.set(made.metadata.uid, {
+      keyset: 'k',
+      chain: ['c'],
+      deliveries: [{ binding: 'db', secret: 'db', ver: 7, at: 1_780_000_000, opened: 1_780_000_000 }],
+      keyRequests: [],
+      problems: [{ binding: 'db', secret: 'db', problem: 'signer_not_trusted' }],
+    });
+    controller.start();
+    await until(async () => (await read(api, `${recipients}/orders-1`))?.['status']?.['phase'] === 'Rejected');
+    await until(async () => JSON.stringify(await read(api, `${bindings}/db`)).includes('SecretRejected'));
+    expect((await read(api, `${bindings}/db`))?.['status']).toMatchObject({ openedCount: 0 });
+    await until(() => api.requests.some(({ path }) => path.endsWith('/events')));
+    expect(api.requests.find(({ path }) => path.endsWith('/events'))?.body).toMatchObject({
+      type: 'Warning',
+      reason: 'SecretRejected',
+    });
+  });
+
+  test('an agent that is silent just after an unseal gets a normal event, not a warning', async () => {
+    const { api, controller, facts } = start();
+    facts.secret = { version: 7 };
+    await api.ask({ method: 'POST', path: bindings, body: binding() });
+    const body = podOf({ agent: { state: { running: { startedAt: '2026-01-01T00:00:00Z' } } } });
+    await api.ask({ method: 'POST', path: pods, body });
+    controller.refresh();
+    controller.start();
+    await until(() => api.requests.some(({ path }) => path.endsWith('/events')));
+    expect(api.requests.find(({ path }) => path.endsWith('/events'))?.body).toMatchObject({
+      type: 'Normal',
+      reason: 'AwaitingAgent',
+    });
+  });
+
   test('a pod whose agent the service refuses is told so, and not to look at its network', async () => {
     const { api, controller, facts } = start();
     facts.secret = { version: 7 };
@@ -202,7 +244,7 @@ describe('the controller', () => {
     await until(() => api.requests.some(({ path }) => path.endsWith('/events')));
     expect(api.requests.find(({ path }) => path.endsWith('/events'))?.body).toMatchObject({
       reason: 'Refused',
-      message: expect.stringContaining('b2b2: whoever runs the service lists it'),
+      message: expect.stringContaining('b2b2. CRI-O can report'),
     });
   });
 

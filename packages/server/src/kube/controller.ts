@@ -40,6 +40,7 @@ export class Controller {
   #isRunning = false;
   #tellsAllPods = false;
   #hasBindings = false;
+  #servingSinceSeconds: number | undefined;
 
   constructor(options: ControllerOptions) {
     this.#options = options;
@@ -94,6 +95,7 @@ export class Controller {
       world: this.world,
       observed: this.#observed,
       leftOut: this.#leftOut,
+      servingSinceSeconds: () => this.#servingSinceSeconds,
       touchRecipient: (key) => this.#add('recipient', key),
     };
     const reconcilers: Readonly<Record<Kind, Reconcile>> = {
@@ -139,6 +141,7 @@ export class Controller {
 
   /** Everything is looked at again, such as after an unseal: pods that went or changed while the service was sealed are told now. */
   refresh(): void {
+    this.#servingSinceSeconds = this.#options.nowSeconds();
     this.#tellsAllPods = true;
     this.#pods.listAgain();
     for (const object of this.#bindings.objects.all()) this.#add('binding', keyOf(object));

@@ -71,6 +71,7 @@ export function gatherRecipient(view: ControllerView, object: KeptPod): Gathered
     missed: wantedBy(pod, world.bindingsMissedBy(object)),
     refusal: isUnknown ? refusalOf(object, options.forms()) : undefined,
     service: options.service,
+    servingSinceSeconds: view.servingSinceSeconds(),
     isNew: !isRecord(recipients.get(keyOf(object))?.['status']),
   });
   return { pod, bindings, decision };
@@ -85,7 +86,10 @@ export function createRecipientReconciler(view: ControllerView): Reconcile {
     const gathered = object === undefined ? undefined : gatherRecipient(view, object);
     if (gathered === undefined) return undefined;
     const { pod, bindings, decision } = gathered;
-    if (decision.waiting !== undefined) events.record(pod, decision.waiting);
+    const { waiting } = decision;
+    // A slow agent is not a fault, and must not trigger alerts on warnings.
+    if (waiting?.reason === 'AwaitingAgent') events.record(pod, { ...waiting, type: 'Normal' });
+    else if (waiting !== undefined) events.record(pod, waiting);
     const before = recipients.get(key);
     const spec = specOf(pod, bindings);
     if (before !== undefined && isRecord(before['spec']) && before['spec']['podUid'] !== pod.uid) {

@@ -1,0 +1,78 @@
+/** Finds the secrets that a pod's agent does not accept, although the service may have sent them. @module */
+import type { AgentProblem } from '@letterlock/protocol';
+import {
+  agentLogCommand,
+  recreateCommand,
+  type ObservedPod,
+  type ObservedProblem,
+  type SelectingBinding,
+  type Waiting,
+} from './observed-binding.ts';
+
+/** A secret that the agent does not accept, with the explanation for people. */
+export interface Rejection {
+  readonly binding: string;
+  readonly secret: string;
+  readonly waiting: Waiting;
+}
+
+const filesProblem = 'files_not_written' satisfies AgentProblem;
+
+/** Why the agent rejected a secret, and what to do before reading its log. */
+const explanations: ReadonlyMap<string, string> = new Map(
+  Object.entries({
+    signer_not_trusted:
+      'it was signed by a key that the pod does not trust. If the keepers or writers of the binding have changed, correct the annotation letterlock.dev/keepers if the template has one, and recreate the pod',
+    plan_rejected:
+      'its delivery plan failed verification. Recreate the pod; if that does not help, suspect the service',
+    not_in_plan:
+      'no signed delivery plan allows it. Check that a keeper of the binding is running, and that the binding lists the writer',
+    content_rejected:
+      'its content failed verification. Write the secret again; if that does not help, suspect the service',
+  } satisfies Record<Exclude<AgentProblem, typeof filesProblem>, string>),
+);
+
+/**
+ * Finds the secrets that the pod's list of trusted keepers rules out. This follows from the pod and its bindings alone, so it
+ * also works for agents that report nothing.
+ */
+export function findUntrustedSecrets(pod: ObservedPod, bindings: readonly SelectingBinding[]): readonly Rejection[] {
+  const { trustedKeys, namespace, name } = pod;
+  if (trustedKeys === undefined) return [];
+  return bindings.flatMap(({ name: binding, keepers, secrets = [] }) => {
+    if (keepers?.some(({ thumbprint }) => trustedKeys.includes(thumbprint)) === true) return [];
+    const recreate = `recreate the pod: ${recreateCommand(pod)}`;
+    const listed = (keepers ?? []).slice(0, 4).map((keeper) => `${keeper.name} is ${keeper.thumbprint}`);
+    const message =
+      keepers === undefined
+        ? `${namespace}/${name} accepts secrets only from keepers, but the service holds the key of SecretBinding ${binding}. In the pod's template, remove the annotation letterlock.dev/keepers or leave this binding out of letterlock.dev/binding. Then ${recreate}`
+        : `${namespace}/${name} trusts none of the keepers of SecretBinding ${binding}: it trusts ${trustedKeys.slice(0, 4).join(', ')}, but ${listed.join(', ')}. In the pod's template, correct or remove the annotation letterlock.dev/keepers. Then ${recreate}`;
+    // A secret that opens once does not pass through a keeper, so only the agent knows whether it accepts it.
+    return secrets
+      .filter(({ opensOnce }) => opensOnce !== true)
+      .map((secret): Rejection => ({
+        binding,
+        secret: secret.name,
+        waiting: { reason: 'KeepersNotTrusted', message },
+      }));
+  });
+}
+
+/** Finds the secrets that the agent has reported as rejected. */
+export function findReportedRejections(pod: ObservedPod, problems: readonly ObservedProblem[]): readonly Rejection[] {
+  return problems
+    .filter(({ problem }) => problem !== filesProblem)
+    .map(({ binding, secret, problem }) => {
+      // The code is the agent's own text, so an unknown one is not repeated in a status.
+      const why = explanations.get(problem) ?? 'this service does not know the reason that it gave';
+      const message = `The agent of ${pod.namespace}/${pod.name} rejected ${secret} of SecretBinding ${binding}: ${why}. The agent's log has the details: ${agentLogCommand(pod)}`;
+      return { binding, secret, waiting: { reason: 'SecretRejected', message } };
+    });
+}
+
+/** Explains the agent's report that it cannot write its files. @returns undefined if there is no such report */
+export function findFilesProblem(pod: ObservedPod, problems: readonly ObservedProblem[]): Waiting | undefined {
+  if (!problems.some(({ problem }) => problem === filesProblem)) return undefined;
+  const message = `The agent of ${pod.namespace}/${pod.name} has its secrets, but cannot create every file from them. Its log names the file and the cause: ${agentLogCommand(pod)}`;
+  return { reason: 'FilesNotMade', message };
+}
