@@ -877,6 +877,7 @@ spec:
                     - AwaitingWrite
                     - AwaitingKeeper
                     - KeeperRefused
+                    - Rejected
                     - Delivered
                     - Opened
                     - Failed

@@ -62,7 +62,8 @@ spec:
               properties:
                 phase:
                   type: string
-                  enum: [Injected, Enrolled, AwaitingWrite, AwaitingKeeper, KeeperRefused, Delivered, Opened, Failed]
+                  enum:
+                    [Injected, Enrolled, AwaitingWrite, AwaitingKeeper, KeeperRefused, Rejected, Delivered, Opened, Failed]
                 message: { type: string, maxLength: 1024 }
                 waitsFor:
                   type: string

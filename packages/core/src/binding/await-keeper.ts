@@ -1,5 +1,5 @@
 /** Finds the keys that a pod still needs from a keeper, and explains a keeper's refusal (docs/protocol.md#53-keepers). @module */
-import type { KeeperRefusal } from '@letterlock/protocol';
+import type { AgentProblem, KeeperRefusal } from '@letterlock/protocol';
 import {
   recreateCommand,
   type ObservedKeyRequest,
@@ -9,10 +9,11 @@ import {
   type Waiting,
 } from './observed-binding.ts';
 
-/** A request for the key of a stored secret that no keeper has answered yet. */
+/** A request for a secret's key, or for a binding's delivery plan, that no keeper has answered yet. */
 export interface AwaitedKey {
   readonly binding: SelectingBinding;
-  readonly request: ObservedKeyRequest;
+  /** `secret` is absent in a request for a plan. */
+  readonly request: Pick<ObservedKeyRequest, 'at' | 'refused'> & { readonly secret?: string };
   /** Names of the keepers that can answer it: the pod trusts them, and the secret was encrypted to them. */
   readonly keepers: readonly string[];
 }
@@ -25,6 +26,9 @@ interface RefusalContext {
   /** The command that recreates the pod. */
   readonly recreate: string;
 }
+
+/** What an agent reports when the service offers a secret that no signed plan allows. */
+export const missingPlanProblem = 'not_in_plan' satisfies AgentProblem;
 
 /** A running keeper usually answers within a second. */
 const quietSeconds = 10;
@@ -78,6 +82,28 @@ export function findAwaitedKeys(
   });
 }
 
+/**
+ * Finds the plan requests that hold the pod up. A keeper of an earlier release never answers one and still delivers, so a
+ * request counts only if a keeper has refused it or the agent has reported that it lacks the plan.
+ */
+export function findAwaitedPlans(
+  { trustedKeys }: ObservedPod,
+  bindings: readonly SelectingBinding[],
+  { planRequests = [], problems = [], deliveries }: ObservedRecords,
+): readonly AwaitedKey[] {
+  return planRequests.flatMap((request) => {
+    const binding = bindings.find(({ name }) => name === request.binding);
+    if (binding === undefined || binding.waiting !== undefined) return [];
+    const isMissed = problems.some((each) => each.binding === binding.name && each.problem === missingPlanProblem);
+    const wasServedSince = deliveries.some((each) => each.binding === binding.name && each.at >= request.at);
+    const keepers = (binding.keepers ?? [])
+      .filter(({ thumbprint }) => trustedKeys?.includes(thumbprint) ?? true)
+      .map(({ name }) => name);
+    const isBlocking = isMissed || (request.refused !== undefined && !wasServedSince);
+    return isBlocking && keepers.length > 0 ? [{ binding, request, keepers }] : [];
+  });
+}
+
 /** Returns `KeeperRefused` if any request was refused, because a refusal needs a person to act. */
 export function keeperReasonOf(awaited: readonly AwaitedKey[]): 'KeeperRefused' | 'AwaitingKeeper' {
   return awaited.some(({ request }) => request.refused !== undefined) ? 'KeeperRefused' : 'AwaitingKeeper';
@@ -101,15 +127,16 @@ export function findKeeperWait(
   const { secret, refused } = first.request;
   const pod = `${observed.namespace}/${observed.name}`;
   const binding = `${observed.namespace}/${first.binding.name}`;
-  const write = `letterlock secret write ${secret} --binding ${binding}`;
+  const needed = secret === undefined ? `the delivery plan of ${binding}` : `the key of ${secret}`;
+  const write = `letterlock secret write ${secret ?? 'SECRET'} --binding ${binding}`;
   if (first.keepers.length === 0) {
     const message = `${secret} was not encrypted to any keeper that ${pod} trusts. Write it again: ${write}`;
     return { reason: 'RewriteNeeded', message };
   }
   if (refused !== undefined) {
     const why = refusals[refused]({ pod, binding, write, recreate: recreateCommand(observed) });
-    return { reason: 'KeeperRefused', message: `A keeper refuses to pass the key of ${secret} to ${pod}: ${why}` };
+    return { reason: 'KeeperRefused', message: `A keeper refuses to pass ${needed} to ${pod}: ${why}` };
   }
-  const message = `No keeper has answered ${pod}, which needs the key of ${secret} from ${first.keepers.join(' or ')}. If a keeper is running, read its log. Otherwise, start one: letterlock keep --binding ${binding}`;
+  const message = `No keeper has answered ${pod}, which needs ${needed} from ${first.keepers.join(' or ')}. If a keeper is running, read its log. Otherwise, start one: letterlock keep --binding ${binding}`;
   return { reason: 'AwaitingKeeper', message };
 }

@@ -640,3 +640,26 @@ describe('a pod whose agent is silent', () => {
     expect(reasonOf(change)).toBe('AwaitingAgent');
   });
 });
+
+describe('a running pod with an open request for a delivery plan', () => {
+  const bindings = [{ ...binding, keepers: [{ name: 'one', thumbprint: 'one' }] }];
+  const request = { binding: 'db', at: nowSeconds - 10 };
+  const refused = { ...request, refused: 'pod_changed' } as const;
+  const problems = [{ binding: 'db', secret: 'main', problem: 'not_in_plan' }];
+
+  test.each<{ when: string; change: Partial<ObservedRecords>; phase: string }>([
+    { when: 'its keeper is of an earlier release', change: { planRequests: [request] }, phase: 'Opened' },
+    { when: 'its agent lacks the plan', change: { planRequests: [request], problems }, phase: 'AwaitingKeeper' },
+    { when: 'a keeper refuses it', change: { planRequests: [refused] }, phase: 'KeeperRefused' },
+    {
+      when: 'a keeper refused it and later served the pod',
+      change: { planRequests: [{ ...refused, at }] },
+      phase: 'Opened',
+    },
+  ])('is $phase when $when', ({ change, phase }) => {
+    const records = { ...enrolled, deliveries: [opened], ...change };
+    const { status } = decide({ pod: podWith({ hasFiles: true }), bindings, records });
+    expect(status?.phase).toBe(phase);
+    expect(status?.message.includes('the delivery plan of shop/db')).toBe(phase !== 'Opened');
+  });
+});

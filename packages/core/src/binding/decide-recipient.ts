@@ -1,5 +1,11 @@
 /** Decides the status of a pod's SecretRecipient, and why the pod waits, from what the controller has observed. @module */
-import { findAwaitedKeys, findKeeperWait, type AwaitedKey } from './await-keeper.ts';
+import {
+  findAwaitedKeys,
+  findAwaitedPlans,
+  findKeeperWait,
+  missingPlanProblem,
+  type AwaitedKey,
+} from './await-keeper.ts';
 import { explainSilence, measureAgentUptime, startingSeconds, type SilentPod } from './explain-silence.ts';
 import { findFilesProblem, findReportedRejections, findUntrustedSecrets, type Rejection } from './find-rejections.ts';
 import {
@@ -94,11 +100,16 @@ function findObstacles({ pod, bindings }: RecipientWorld, records: ObservedRecor
   const problems = (records.problems ?? []).filter(({ binding, secret }) =>
     bindings.some(({ name, secrets = [] }) => name === binding && secrets.some((each) => each.name === secret)),
   );
+  const plans = findAwaitedPlans(pod, bindings, { ...records, problems });
+  // An agent that only waits for a keeper's next plan has rejected nothing.
+  const rejections = problems.filter(
+    ({ binding, problem }) => problem !== missingPlanProblem || plans.every((plan) => plan.binding.name !== binding),
+  );
   return {
     untrusted: findUntrustedSecrets(pod, bindings),
-    rejected: findReportedRejections(pod, problems),
+    rejected: findReportedRejections(pod, rejections),
     filesProblem: findFilesProblem(pod, problems),
-    awaited: findAwaitedKeys(pod, bindings, records),
+    awaited: [...findAwaitedKeys(pod, bindings, records), ...plans],
   };
 }
 

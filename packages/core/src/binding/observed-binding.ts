@@ -115,6 +115,8 @@ export interface ObservedRecords {
   readonly chain: readonly string[] | undefined;
   readonly deliveries: readonly ObservedDelivery[];
   readonly keyRequests: readonly ObservedKeyRequest[];
+  /** Bindings for which the pod has no delivery plan of the current generation. */
+  readonly planRequests?: readonly Pick<ObservedKeyRequest, 'binding' | 'at' | 'refused'>[];
   /** Secrets that the pod's current agent has reported it does not use, and why. */
   readonly problems?: readonly ObservedProblem[];
 }

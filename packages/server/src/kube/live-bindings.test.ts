@@ -47,6 +47,15 @@ function worldOf({ pod = {}, podMetadata = {}, bindingMetadata = {}, spec = {}, 
 const timeOfDeath = '2026-01-01T00:00:00Z';
 
 describe('createLiveWorld()', () => {
+  test('returns the keepers that a pod’s agent trusts, and undefined without a list or a pod', () => {
+    const keepers = ['A'.repeat(43)];
+    const env = [{ name: 'LETTERLOCK_DELIVERY', value: JSON.stringify({ files: [], keepers }) }];
+    const world = worldOf({ pod: { spec: { initContainers: [{ name: 'letterlock-agent', env }] } } });
+    expect(world.keepersTrustedBy?.('u')).toEqual(keepers);
+    expect(world.keepersTrustedBy?.('other')).toBeUndefined();
+    expect(worldOf({}).keepersTrustedBy?.('u')).toBeUndefined();
+  });
+
   test('a binding selects a live pod of its namespace, ServiceAccount and labels', () => {
     const world = worldOf({});
     const live = world.bindingOf('shop', 'db')!;

@@ -5,6 +5,7 @@
 import {
   isPlacedFor,
   readBinding,
+  readObservedPod,
   selectsPod,
   type Binding,
   type BindingPlace,
@@ -62,6 +63,7 @@ export function createLiveWorld(o: {
     isCurrent: o.isCurrent,
     bindingOf: (namespace, name) => liveOf(o.bindings.get(`${namespace}/${name}`)),
     bindingsIn,
+    keepersTrustedBy: (podUid) => readObservedPod(o.pods.byUid(podUid))?.trustedKeys,
     bindingsOf: (pod) => bindingsIn(pod.metadata.namespace ?? '').filter((binding) => isPodOf(binding, pod)),
     bindingsMissedBy: (pod) => {
       const { namespace = '' } = pod.metadata;
