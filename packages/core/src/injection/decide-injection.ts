@@ -1,6 +1,6 @@
 /**
- * Decides about one admission request: leave the pod alone, refuse it, or inject it. Needs no store, so it works while sealed. A pod that asked for injection
- * never starts without it, except with a warning.
+ * Decides whether to leave, refuse or inject the pod in an admission request. The decision needs no store, so it works
+ * while the service is sealed. A pod that asks for injection never starts without it, unless the response has a warning.
  * @module
  */
 import { agentContainerName, kubernetesGroup } from '@letterlock/protocol';
@@ -18,21 +18,21 @@ import { chooseTrustedKeepers, withoutDerivedKeepers } from './trusted-keepers.t
 
 export interface InjectionWorld {
   readonly settings: InjectionSettings;
-  /** The namespace's label asks for its pods: the request came by the entry for labelled namespaces. */
+  /** Whether the request came through the webhook entry for namespaces whose label asks for injection. */
   readonly isNamespaceAsking: boolean;
-  /** Whether the installation exists; a sealed one does. */
+  /** Whether the service has been initialised. It may still be sealed. */
   readonly isInitialised: boolean;
-  /** The API server knows `fileKeyRef`, or it is not known whether it does. Default true. */
+  /** False if the API server is known not to support `fileKeyRef`. The default is true. */
   readonly hasFileVariables?: boolean;
-  /** Every node restarts all containers of a pod when its agent asks for that. Default false. */
+  /** Whether pods may have the rule that restarts all their containers. The default is false. */
   readonly canRestartContainers?: boolean;
   /** Whether to refuse a controller's pod until its bindings exist. Only admission does this; the default is false. */
   readonly defersUnboundPods?: boolean;
-  /** Those that select a pod which is being made in this namespace; undefined before they were read. */
+  /** Returns the bindings that select a new pod, or undefined if the bindings have not been read yet. */
   readonly bindingsFor: (namespace: string, pod: Pod) => readonly BindingPlace[] | undefined;
 }
 
-/** Always with its reason, for log and metrics. */
+/** The outcome for one request. Its reason appears in the log. */
 export type InjectionDecision =
   | ({
       readonly do: 'inject';
@@ -71,7 +71,7 @@ export function decideInjection(review: AdmissionRequest, world: InjectionWorld)
     if (verdict !== undefined) return verdict;
   }
   if ('fault' in annotations || placement === undefined || 'reason' in placement) {
-    throw new TypeError('Cannot inject: the rules passed over a wrong annotation, or files without a place');
+    throw new TypeError('Cannot inject: the rules missed an invalid annotation or placement');
   }
   const { request } = annotations;
   const missingBinding = describeMissingBinding(pod, request, bindings);
@@ -93,7 +93,7 @@ export function mayChangeSoon({ isDryRun }: AdmissionRequest, decision: Injectio
   return isMissing && !isDryRun;
 }
 
-/** The whole answer to a review, and the reason for log and metrics. A dry run is answered alike: nothing here has an effect. */
+/** Builds the response to a review, and returns it with the decision. A dry run gets the same decision. */
 export function answerReview(
   review: AdmissionRequest,
   world: InjectionWorld,
@@ -115,7 +115,10 @@ export function answerReview(
   return { decision, response: allow(uid, jsonPatch(review.object ?? null, injected), warnings) };
 }
 
-/** Whether the webhook did not see a pod when it was made. @param value - a pod as the API server has it. @returns whether it asks, would have been injected or refused, and has no agent */
+/**
+ * Returns whether a pod bypassed the webhook: it has no agent, although the webhook would have injected or refused it.
+ * @param value - A pod as the API server stores it.
+ */
 export function isLeftOut(
   value: unknown,
   { settings, isNamespaceAsking }: Pick<InjectionWorld, 'settings' | 'isNamespaceAsking'>,

@@ -1,4 +1,4 @@
-/** Pod to pod: adds the agent, its volumes and the mounts of those containers that receive. Injecting twice changes nothing. @module */
+/** Adds the agent and everything that it needs to a pod. A second injection changes nothing. @module */
 import { agentContainerName, agentVolumes, itemsOf, meshProxies } from '@letterlock/protocol';
 import { agentContainer, agentVolumesOf, applicationMounts, variablesOf, agentResources } from './agent-container.ts';
 import { injectedStatus, mountedForAnnotation, statusAnnotation, type PodRequest } from './annotations.ts';
@@ -17,16 +17,16 @@ const ownVolumes: ReadonlySet<string> = new Set([
   agentVolumes.writer,
 ]);
 
-/** Where `kubectl exec` and `logs` go that name no container: to the application, also behind neighbours that put theirs first. */
+/** Makes `kubectl exec` and `kubectl logs` choose the application, even if another webhook puts its container first. */
 const defaultContainerAnnotation = 'kubectl.kubernetes.io/default-container';
 
-/** What is to be injected, and where its files go. */
+/** A pod, and the decisions about how to inject it. */
 export interface Injection {
   readonly pod: Pod;
   readonly request: PodRequest;
   readonly placement: Placement;
   readonly keepers: TrustedKeepers;
-  /** Its agent ends to restart all containers, on nodes that know how. */
+  /** Whether the agent gets the rule that restarts all containers when it exits. */
   readonly restartsContainers?: boolean;
 }
 
@@ -81,11 +81,11 @@ function addPullSecrets(spec: PodSpec, { imagePullSecrets = [] }: InjectionSetti
 
 function defaultContainer({ containers }: PodSpec, placement: Placement): Readonly<Record<string, string>> {
   const found = containers.find(({ name }) => placement.containers.includes(name)) ?? containers[0];
-  // A pod without containers is for the API server to refuse.
+  // The API server rejects a pod without containers itself.
   return found === undefined ? {} : { [defaultContainerAnnotation]: found.name };
 }
 
-/** Where the agent stands among the other init containers: behind the native sidecars of meshes. */
+/** Returns the agent's position among the other init containers. It starts after a mesh's native sidecar. */
 export function agentIndex(others: readonly Container[], order: PodRequest['order']): number {
   if (order === 'last') return others.length;
   return others.findLastIndex(({ name, restartPolicy }) => restartPolicy === 'Always' && meshProxies.has(name)) + 1;
@@ -98,14 +98,14 @@ function initContainersOf(injection: Injection, settings: InjectionSettings): re
     .filter(({ name }) => name !== agentContainerName)
     .map((container) => withMounts(container, injection));
   const present = all.find(({ name }) => name === agentContainerName);
-  // The admission plugin AlwaysPullImages writes that after the first call, and refuses a pod that has anything else at the end.
+  // The admission plugin AlwaysPullImages sets this policy after the first call, and rejects a pod with any other.
   const isAlwaysPulled = present?.['imagePullPolicy'] === 'Always';
   const written = {
     ...agentContainer(request, isAlwaysPulled ? { ...settings, imagePullPolicy: 'Always' } : settings),
     ...(injection.restartsContainers === true ? { restartPolicyRules: restartRules } : {}),
     resources: agentResources(pod.spec, request, settings),
   };
-  // In-tree admission adds resources and a mount after the first call; to write them away would only bring them back.
+  // Built-in admission plugins add resources and a mount after the first call, and would add them again if removed.
   const agent = present !== undefined && isAsWritten(present, written) ? present : written;
   return others.toSpliced(agentIndex(others, request.order), 0, keepAgentRunning(agent, pod));
 }
@@ -122,7 +122,7 @@ function withMounts(container: Container, { request, placement }: Injection): Co
   };
 }
 
-/** Ours first, so that the others can name them: `postgres://$(DB_USER)@db`. */
+/** Puts the injected variables first, so that the others can refer to them, as in `postgres://$(DB_USER)@db`. */
 function withVariables(
   before: readonly EnvironmentVariable[],
   wanted: readonly EnvironmentVariable[],
@@ -131,7 +131,7 @@ function withVariables(
   return [...wanted, ...before.filter(({ name }) => !names.has(name))];
 }
 
-/** Each wanted item in the place of the one of its key, else at the end; other items of ours go. */
+/** Replaces injected items that have a wanted key, removes other injected items, and appends the remaining ones. */
 function upsert<T extends { readonly name: string }>(
   before: readonly T[],
   wanted: readonly T[],
