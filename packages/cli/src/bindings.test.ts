@@ -1,5 +1,5 @@
 /** Bindings whose key keepers or readers hold: writing to them, and reading. @module */
-import { readFileSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { afterEach, beforeEach, describe, expect, jest, test } from '@jest/globals';
 import { createIdentity, LetterlockClient, type Identity } from '@letterlock/client';
 import { liveBinding } from '@letterlock/core/testing';
@@ -140,6 +140,57 @@ describe('letterlock secret write --binding, where keepers hold the key', () => 
     expect(stderr).toContain('the service says that it holds the key of shop/orders-db itself');
     expect(stderr).toContain(row.next);
     expect({ status, stdout }).toEqual({ status: 8, stdout: '' });
+  });
+});
+
+describe('letterlock secret write --binding, when the service claims to hold the key', () => {
+  /** Installs a kubectl that fails, and returns the variables that make the program use it. */
+  function kubectlFails(message: string): Readonly<Record<string, string>> {
+    mkdirSync(home.path('bin'), { recursive: true });
+    writeFileSync(home.path('bin/kubectl'), `#!/bin/sh\necho '${message}' >&2\nexit 1\n`, { mode: 0o755 });
+    writeFileSync(home.path('kubeconfig'), '');
+    return { PATH: `${home.path('bin')}:${process.env['PATH'] ?? ''}`, KUBECONFIG: home.path('kubeconfig') };
+  }
+
+  test('writes nothing while kubectl fails, until the writer states that the service holds the key', async () => {
+    list('Service');
+    const expired = kubectlFails('error: You must be logged in to the server (Unauthorized)');
+    expect(await write('', expired)).toMatchObject({
+      status: 7,
+      stdout: '',
+      stderr: expect.stringContaining('kubectl failed (error: You must be logged in'),
+    });
+    expect(JSON.parse((await write('--key-held-by Service', expired)).stdout)).toMatchObject({ ver: 1 });
+  });
+
+  test('warns even with --quiet when the user is not allowed to read the binding', async () => {
+    list('Service');
+    const forbidden = kubectlFails('Error from server (Forbidden): User "ci" cannot get resource "secretbindings"');
+    expect(await write('--quiet', forbidden)).toMatchObject({
+      status: 0,
+      stderr: expect.stringContaining('Warning: Trusting the service'),
+    });
+  });
+
+  test('writes nothing when the cluster shows keyHeldBy: Pod without keepers', async () => {
+    list('Service');
+    expect(await write('', kubectlShows({ keyHeldBy: 'Pod' }))).toMatchObject({ status: 8, stdout: '' });
+  });
+
+  test('stops writing to a keeper that was removed in the cluster, although the service still names it', async () => {
+    list('Pod', keeper, other);
+    await register(other);
+    await write(`--to ${keeper.id} ${other.id}`);
+    const cluster = kubectlShows({ keyHeldBy: 'Pod', keepers: holdersOf(keeper) });
+    expect(recipientsOf(await write('', cluster))).toEqual([keeper.id]);
+    expect(recipientsOf(await write())).toEqual([keeper.id]);
+  });
+
+  test('forgets the keepers of a recreated binding after --key-held-by Service', async () => {
+    await write(`--to ${keeper.id}`);
+    list('Service');
+    expect((await write('--key-held-by Service')).status).toBe(0);
+    expect((await write()).status).toBe(0);
   });
 });
 

@@ -185,6 +185,8 @@ describe('letterlock secret write --binding', () => {
     { line: `${place} --from-env-file -`, message: 'line 2 is not KEY=VALUE', input: 'a=b\nnothing\n' },
     { line: `${place} --generate a:32 --to bob`, message: 'no identity is pinned under this name' },
     { line: `${place} --generate a:32 --expires 3d`, message: '--expires does not go with --binding' },
+    { line: `${place} --generate a:32 --key-held-by Keeper`, message: 'need one of Service, Pod, Reader' },
+    { line: `${place} --generate a:32 --key-held-by Service --to bob`, message: '--to does not go with' },
     { line: 'team/db --generate a:32', message: '--generate does not go with a path' },
     { line: `${place} --generate a:32 --without-template`, message: '--without-template is for --wait-for-pods' },
   ])('refuses $line', async ({ line, message, input = '' }) => {

@@ -92,6 +92,29 @@ describe('a secret of a binding whose key the service does not hold', () => {
     });
   });
 
+  test.each([
+    { expected: 'Pod', reported: 'Service', isNamed: false, reason: 'key_held_by_service' },
+    { expected: 'Reader', reported: 'Service', isNamed: false, reason: 'key_held_by_service' },
+    { expected: 'Pod', reported: 'Reader', isNamed: true, reason: 'key_holder_differs' },
+    { expected: 'Pod', reported: 'Pod', isNamed: false, reason: 'holders_not_named' },
+    { expected: 'Service', reported: 'Pod', isNamed: false, reason: 'holders_not_named' },
+  ] as const)(
+    'is refused with $reason when keyHeldBy is $expected and the service reports $reported',
+    async ({ expected, reported, isNamed, reason }) => {
+      await register(keeper);
+      list(reported, ...(reported === 'Service' ? [] : [keeper]));
+      const expectation = { keyHeldBy: expected, to: isNamed ? [keeper.id] : undefined };
+      const client = clientOf(writer);
+      await expect(client.writeBindingSecret({ ...secret, ...expectation })).rejects.toMatchObject({ reason });
+      await expect(client.bindingTarget({ ...place, ...expectation })).rejects.toMatchObject({ reason });
+    },
+  );
+
+  test('is refused when keyHeldBy is Service and keepers are named', async () => {
+    const writing = clientOf(writer).writeBindingSecret({ ...secret, keyHeldBy: 'Service', to: [keeper.id] });
+    await expect(writing).rejects.toThrow('but keyHeldBy is Service');
+  });
+
   test('is not written to keepers if it opens once', async () => {
     await register(keeper);
     const binding = bindings.bindingOf(place.namespace, place.binding)!;

@@ -5,7 +5,7 @@ import type { Content } from './content-bytes.ts';
 import type { CallOptions, Deadline } from './deadline.ts';
 import { IntegrityError } from './errors.ts';
 import type { IdentityBook } from './identities.ts';
-import { bindingTarget, type LeftOut } from './key-holders.ts';
+import { bindingTarget, type ExpectedHolders, type LeftOut } from './key-holders.ts';
 import type { NextVersions } from './next-version.ts';
 import { askForReceipt, type Receipt } from './receipts.ts';
 import {
@@ -18,11 +18,9 @@ import {
 import type { ReadSecret, ReadSecretOptions, SecretBook } from './secrets.ts';
 import type { Session } from './session.ts';
 
-export interface WriteBindingSecretOptions extends CallOptions, BindingSecretName {
+export interface WriteBindingSecretOptions extends CallOptions, BindingSecretName, ExpectedHolders {
   /** Exactly the keys that the binding lists. */
   readonly values: ReadonlyMap<string, Content>;
-  /** Identity ids of the binding's keepers or readers, as the binding itself or a person names them: needed where they hold its key, and then it is for them alone. */
-  readonly to?: readonly string[] | undefined;
   /**
    * Of what opens once, where pods hold the key: verified keyset of the pod that it is for, from `keyRequests`. You have made sure that it is
    * that pod's, as the log of its agent says.
@@ -66,10 +64,10 @@ export async function writeBindingSecret(
   options: WriteBindingSecretOptions,
   deadline: Deadline,
 ): Promise<WrittenBindingSecret> {
-  const { namespace, binding, secret, values, ver, pod } = options;
+  const { namespace, binding, secret, values, ver, pod, keyHeldBy } = options;
   const path = bindingPathOf(namespace, binding, secret);
   const writer = session.requireIdentity();
-  const to = await bindingTarget(session, book, { namespace, binding, to: options.to, pod }, deadline);
+  const to = await bindingTarget(session, book, { namespace, binding, to: options.to, keyHeldBy, pod }, deadline);
   const isOnce = opensOnce(to, secret);
   if (pod !== undefined && !isOnce)
     throw new RangeError(`Cannot write to one pod: ${secret} is for all of its binding`);

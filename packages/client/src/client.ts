@@ -21,7 +21,14 @@ import { IdentityBook } from './identities.ts';
 import * as keeping from './keeping.ts';
 import { listGrants, type GrantsOptions } from './list-grants.ts';
 import { acknowledge, openWrap, type OpenedWrap, type OpenOptions } from './open-wrap.ts';
-import { bindingKey, bindingTarget, type BindingKey, type BindingPlace, type BindingTarget } from './key-holders.ts';
+import {
+  bindingKey,
+  bindingTarget,
+  type BindingKey,
+  type BindingPlace,
+  type BindingTarget,
+  type ExpectedHolders,
+} from './key-holders.ts';
 import type { Receipt } from './receipts.ts';
 import { NextVersions } from './next-version.ts';
 import type { SecretReaders } from './secret-readers.ts';
@@ -197,10 +204,7 @@ export class LetterlockClient implements Disposable {
   }
 
   /** What `sealBindingSecret` encrypts to: the binding's key, or, with `to`, the keepers or readers of these ids and nobody else. @throws as `writeBindingSecret` */
-  async bindingTarget(
-    binding: BindingPlace & { readonly to?: readonly string[] | undefined },
-    options?: CallOptions,
-  ): Promise<BindingTarget> {
+  async bindingTarget(binding: BindingPlace & ExpectedHolders, options?: CallOptions): Promise<BindingTarget> {
     return bindingTarget(this.#session, this.#book, binding, new Deadline(options));
   }
 

@@ -45,8 +45,8 @@ export {
 } from './identity.ts';
 export { inspectServer, type ServerInspection, type State } from './inspect-server.ts';
 export { formatKeyFile, KeyFileError, parseKeyFile, type KeyFile, type KeyFileFailure } from './key-file.ts';
-export type { BindingKey, BindingPlace, BindingTarget, KeyHolders, LeftOut } from './key-holders.ts';
 export type { FileKey, KeyRequest, KeyRequestsOptions, PassKeysOptions, RefuseKeysOptions } from './keeping.ts';
+export type { BindingKey, BindingPlace, BindingTarget, ExpectedHolders, KeyHolders, LeftOut } from './key-holders.ts';
 export type { GrantsOptions } from './list-grants.ts';
 export { storeNext, type NextVersionOptions } from './next-version.ts';
 export type { Claim, OpenedWrap, OpenOptions } from './open-wrap.ts';

@@ -1,10 +1,16 @@
 /**
- * What the secrets of a binding are encrypted to: its own key, or, where the service does not hold that, the keys of keepers or readers
- * (docs/protocol.md#53-keepers). The writer names those, and the service only brings their keysets.
+ * Finds the keys that the secrets of a binding are encrypted to: the binding's own key, which the service holds, or the keys of
+ * keepers or readers (docs/protocol.md#53-keepers). The writer names the keepers or readers. The service only supplies their keysets.
  * @module
  */
 import { openBindingKey, type Keyset, type SealingKey } from '@letterlock/crypto';
-import { isProblemError, ProblemError, type BindingResponse, type OnceSecret } from '@letterlock/protocol';
+import {
+  isProblemError,
+  ProblemError,
+  type BindingResponse,
+  type KeyHolder,
+  type OnceSecret,
+} from '@letterlock/protocol';
 import type { Deadline } from './deadline.ts';
 import { IntegrityError, integrityOf } from './errors.ts';
 import type { IdentityBook } from './identities.ts';
@@ -16,65 +22,107 @@ export interface BindingPlace {
   readonly binding: string;
 }
 
-/** What a writer must know of a binding. */
+/** The key of a binding with `keyHeldBy: Service`, and the rules for writing to it. */
 export interface BindingKey {
   readonly key: SealingKey;
-  /** `spiffe://…` of every ServiceAccount that receives. */
+  /** The SPIFFE id of every ServiceAccount that receives the secrets. */
   readonly recipients: readonly string[];
   /** Secrets that are written as wraps, each opened by one pod only. */
   readonly once: readonly OnceSecret[];
-  /** Which keys each secret must have; empty where the binding is not known. */
+  /** The keys that each secret must have. It is empty if the service does not know the binding. */
   readonly secrets: readonly { readonly name: string; readonly keys: readonly string[] }[];
-  /** The time of the service when it gave this. */
+  /** The service's time when it responded. */
   readonly atSeconds: number;
 }
 
 /** A keeper or reader to whom nothing is encrypted. */
 export interface LeftOut {
   readonly id: string;
-  /** `not_registered`: has no keyset here yet, or one that has ended. `not_listed`: not, or no more, in the binding. `not_named`: by the service alone, not by the writer. */
+  /**
+   * `not_registered`: it has no valid keyset. `not_listed`: the binding does not list it. `not_named`: the service names it, but
+   * the writer does not.
+   */
   readonly why: 'not_registered' | 'not_listed' | 'not_named';
 }
 
-/** What a writer must know of a binding whose key keepers or readers hold. */
+/** The keepers, readers or pod that hold the key of a binding, and the rules for writing to it. */
 export interface KeyHolders extends Pick<BindingKey, 'secrets' | 'atSeconds'> {
   readonly keysets: readonly Keyset[];
   /** Their identity ids. */
   readonly recipients: readonly string[];
   readonly leftOut: readonly LeftOut[];
-  /** The secret that is written to one pod, which opens it once; nothing for keepers and readers. */
+  /** The secrets that open once, when writing to one pod. It is empty when writing to keepers or readers. */
   readonly once: BindingKey['once'];
-  /** Names of those that open once and that no keeper is given: each is for a pod that waits for it. */
+  /** The names of the secrets that open once. They are written to a waiting pod, never to keepers. */
   readonly forOnePod: readonly string[];
 }
 
 /** What a binding's secret is encrypted to. */
 export type BindingTarget = BindingKey | KeyHolders;
 
+/** What the writer knows about the holders of a binding's key, from any source other than the service. */
+export interface ExpectedHolders {
+  /** The identity ids of the binding's keepers or readers. The secret is encrypted only to them. Required if they hold the key. */
+  readonly to?: readonly string[] | undefined;
+  /**
+   * The `keyHeldBy` that the binding must have. With `Pod` or `Reader`, the secret is never encrypted to the service's key.
+   * Default: `Pod` or `Reader` if `to` is given, and otherwise whatever the service reports.
+   */
+  readonly keyHeldBy?: KeyHolder | undefined;
+}
+
 /**
- * The binding's own key, or the keysets of those whom the writer names in `to`. With `to` it is never the key of the service, whatever that says.
- * @throws 'not_found', 'bad_request' if they are to be named, 'unknown_recipient' if nobody of them can be written to, IntegrityError
+ * Returns the binding's own key, the keysets of the holders in `to`, or the keyset of one pod.
+ * @throws IntegrityError if the service contradicts the writer about who holds the key.
+ * @throws 'bad_request' if `to` is needed, 'unknown_recipient' if no holder in `to` is usable, and 'not_found'.
  */
 export async function bindingTarget(
   session: Session,
   book: IdentityBook,
-  {
-    to,
-    pod,
-    ...place
-  }: BindingPlace & { readonly to?: readonly string[] | undefined; readonly pod?: Keyset | undefined },
+  { to, pod, keyHeldBy, ...place }: BindingPlace & ExpectedHolders & { readonly pod?: Keyset | undefined },
   deadline: Deadline,
 ): Promise<BindingTarget> {
-  if (pod !== undefined) return onePod(session, place, pod, deadline);
-  if (to !== undefined) return keyHolders(session, book, { ...place, to }, deadline);
+  if (keyHeldBy === 'Service' && to !== undefined)
+    throw new RangeError('Cannot write: the option to names keepers or readers, but keyHeldBy is Service');
+  if (pod !== undefined) {
+    if (keyHeldBy !== undefined && keyHeldBy !== 'Pod')
+      throw new RangeError(`Cannot write: the option pod needs keyHeldBy Pod, not ${keyHeldBy}`);
+    return onePod(session, place, pod, deadline);
+  }
+  if (to !== undefined) return keyHolders(session, book, { ...place, to, keyHeldBy }, deadline);
+  if (keyHeldBy !== undefined && keyHeldBy !== 'Service') {
+    const response = await askForBinding(session, place, deadline);
+    requireOtherHolders(place, response.held, keyHeldBy);
+    throw missingHolders(place, response);
+  }
   return bindingKey(session, place, deadline).catch(async (error: unknown) => {
     if (!isNotFound(error)) throw error;
-    const { held, holders } = await askForBinding(session, place, deadline).catch((second: unknown) => {
-      // A service that knows no other holder has no such route.
+    const response = await askForBinding(session, place, deadline).catch((second: unknown) => {
+      // An older service, which supports no other holders, does not have this route.
       throw isNotFound(second) ? error : second;
     });
-    throw held === 'Service' ? error : holders.length === 0 ? onlyForPods(place) : holdersNotNamed(place, held);
+    throw response.held === 'Service' ? error : missingHolders(place, response);
   });
+}
+
+/** Throws an IntegrityError unless the service agrees that keepers or readers hold the key. */
+function requireOtherHolders(place: BindingPlace, reported: KeyHolder, expected: KeyHolder | undefined): void {
+  if (reported === 'Service') {
+    throw new IntegrityError(
+      'key_held_by_service',
+      `Cannot write for these readers alone: the service says that it holds the key of ${nameOf(place)} itself`,
+    );
+  }
+  if (expected !== undefined && reported !== expected) {
+    throw new IntegrityError(
+      'key_holder_differs',
+      `Cannot write: expected keyHeldBy: ${expected}, but the service reports ${reported} for ${nameOf(place)}`,
+    );
+  }
+}
+
+function missingHolders(place: BindingPlace, { held, holders }: BindingResponse): ProblemError {
+  return holders.length === 0 ? onlyForPods(place) : holdersNotNamed(place, held);
 }
 
 /** The key of a binding, signed by the pinned instance key. @throws 'not_found', IntegrityError */
@@ -99,17 +147,12 @@ const isNotFound = (error: unknown): boolean => isProblemError(error) && error.c
 async function keyHolders(
   session: Session,
   book: IdentityBook,
-  { to, ...place }: BindingPlace & { readonly to: readonly string[] },
+  { to, keyHeldBy, ...place }: BindingPlace & ExpectedHolders & { readonly to: readonly string[] },
   deadline: Deadline,
 ): Promise<KeyHolders> {
   const seen = new Map(to.map((id) => [id, book.seen(id)]));
   const { held, holders, secrets = [], once = [] } = await askForBinding(session, place, deadline);
-  if (held === 'Service') {
-    throw new IntegrityError(
-      'key_held_by_service',
-      `Cannot write for these readers alone: the service says that it holds the key of ${nameOf(place)} itself`,
-    );
-  }
+  requireOtherHolders(place, held, keyHeldBy);
   const keysets: Keyset[] = [];
   const leftOut: LeftOut[] = [];
   for (const [id, seq] of seen) {
@@ -132,7 +175,7 @@ async function onePod(session: Session, place: BindingPlace, pod: Keyset, deadli
   return { keysets: [pod], recipients: [pod.id], leftOut: [], once, forOnePod: [], secrets, atSeconds };
 }
 
-/** The verified keyset; undefined for one that has ended, which must not keep others from being written to. @throws IntegrityError */
+/** Verifies a keyset. It returns undefined for an expired one, so that the other holders can still be written to. @throws IntegrityError */
 function livingKeyset(book: IdentityBook, jws: string, id: string, seen: number): Keyset | undefined {
   try {
     return book.verify(jws, id, seen);
@@ -162,7 +205,7 @@ function holdersNotNamed(place: BindingPlace, held: string): ProblemError {
   return new ProblemError('bad_request', { reason: 'holders_not_named', detail });
 }
 
-/** Without keepers there are only secrets that open once. */
+/** Builds the error for a binding without keepers, all of whose secrets open once. */
 function onlyForPods(place: BindingPlace): ProblemError {
   const detail = `Cannot write: pods alone hold the key of ${nameOf(place)}, and each secret is written to a pod that waits for it`;
   return new ProblemError('bad_request', { reason: 'once_needs_pod', detail });

@@ -133,6 +133,7 @@ export const grantee = formatted(
   passes(protocol.grantee),
 );
 export const verb = oneOf(protocol.verbs);
+export const keyHolder = oneOf(protocol.keyHolders);
 export const keeperRefusal = oneOf(protocol.keeperRefusals);
 export const namespace = formatted('the name of a Kubernetes namespace', 'bad_request', (value) =>
   /^[a-z0-9](?:[a-z0-9-]{0,61}[a-z0-9])?$/.test(value),

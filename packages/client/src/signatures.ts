@@ -125,12 +125,16 @@ export const methods: Readonly<Record<MethodName, Signature>> = {
   },
   enrol: { token, options: optional(options<Sdk.EnrolOptions>({ ...call, onSending: nullable(callback) })) },
   bindingKey: { binding: options(ofBinding), options: callOptions },
-  bindingTarget: { binding: options({ ...ofBinding, to: optional(kinds.identityIds) }), options: callOptions },
+  bindingTarget: {
+    binding: options({ ...ofBinding, keyHeldBy: optional(kinds.keyHolder), to: optional(kinds.identityIds) }),
+    options: callOptions,
+  },
   writeBindingSecret: {
     options: options<Sdk.WriteBindingSecretOptions>({
       ...call,
       ...place,
       plan: optional(kinds.deliveryPlan),
+      keyHeldBy: optional(kinds.keyHolder),
       pod: optional(keyset),
       to: optional(kinds.identityIds),
       values: kinds.values,

@@ -36,6 +36,14 @@ export class SeenFile<T> {
         }),
     };
   }
+
+  /** Removes the value that is stored under a name, if there is one. */
+  forget(fingerprint: string, name: string): void {
+    this.#file.change((all) => {
+      const { [name]: forgotten, ...others } = own(all, fingerprint) ?? {};
+      return forgotten === undefined ? all : { ...all, [fingerprint]: others };
+    });
+  }
 }
 
 /** The highest version of each secret, by path: an older one must not pass for the latest after a rollback. */

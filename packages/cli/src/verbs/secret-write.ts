@@ -1,24 +1,21 @@
 /** `letterlock secret write`: encrypts the next version of a secret for its readers and stores it. @module */
 import { basename } from 'node:path';
-import { createIdentity, type BindingSecretName, type WrittenSecret } from '@letterlock/client';
-import { isProblemError, limits } from '@letterlock/protocol';
-import { noteTransient, orWarn } from '../after-success.ts';
-import { acceptedHolders, explainHolders, parseBindingSecret, registerByBinding, warnOfLeftOut } from '../bindings.ts';
+import type { WrittenSecret } from '@letterlock/client';
+import { noteTransient } from '../after-success.ts';
+import { parseBindingSecret } from '../bindings.ts';
 import { connect } from '../connect.ts';
 import type { Context } from '../context.ts';
-import { CommandError, explainProblem, usage } from '../exit-status.ts';
-import { readTextFile } from '../files/read-file.ts';
-import { chooseWitness, templateOption } from '../keeping/choose-witness.ts';
-import { keepBindings, podToWriteTo } from '../keeping/keep-bindings.ts';
+import { usage } from '../exit-status.ts';
+import { templateOption } from '../keeping/choose-witness.ts';
 import { clusterOptions } from '../kubernetes/kubectl.ts';
 import { warnAfterWrite, warnBeforeWrite, warnOfDropped } from '../lost-readers.ts';
 import { nameAndId } from '../people.ts';
-import { explainEarlyExpiry, explainSecretRefusal, workOnSecret } from '../refusals.ts';
+import { explainEarlyExpiry, workOnSecret } from '../refusals.ts';
 import { writeForSameReaders } from '../same-readers.ts';
 import { checkSecretPath, fetchReaders, parseVersion, readSecret, secretFileOption } from '../secret-options.ts';
-import { eraseValues, readSecretValues } from '../secret-values.ts';
-import { formatDuration, formatTime, parseLifetime } from '../time-text.ts';
+import { formatTime, parseLifetime } from '../time-text.ts';
 import { defineVerb, type OptionValues } from '../verb.ts';
+import { writeToBinding } from '../writing/write-to-binding.ts';
 
 const options = {
   '--to <name...>':
@@ -31,6 +28,8 @@ const options = {
   '--type <type>': 'media type, encrypted with the content',
   '--binding <namespace/name>':
     'write for the pods of a SecretBinding, key by key; <path> is then the name of its secret',
+  '--key-held-by <holder>':
+    'with --binding: the keyHeldBy that you expect (Service, Pod or Reader); nothing is written if the binding has another',
   '--generate <key:length...>': 'with --binding: values of random letters and digits',
   '--from-file <key=file...>': 'with --binding: values from files; "-" is standard input',
   '--from-env-file <file>': 'with --binding: values from lines KEY=VALUE; "-" is standard input',
@@ -50,7 +49,9 @@ export const verb = defineVerb({
     'With --binding, the secret is encrypted for the pods of a SecretBinding, and the service holds the key. A compromised ' +
     'service can read it, and so can a quorum of admins with a copy of the store. If keepers or readers hold the key instead, ' +
     'the secret is encrypted only to them. They are taken from --to, from your previous write, or from the binding as kubectl ' +
-    'shows it to you. A writer that the binding lists needs no grant. A secret that opens once has no versions.',
+    'shows it to you. If kubectl fails and neither --to, --key-held-by nor a previous write says who holds the key, nothing is ' +
+    'written. Without a kubeconfig, or without permission to read the binding, the command trusts the service unless you give ' +
+    'one of these options. A writer that the binding lists needs no grant. A secret that opens once has no versions.',
   arguments: { '<path>': 'path that your grant covers with the verb write, such as team-a/db/password' },
   options,
   examples: {
@@ -121,94 +122,14 @@ function showWritten(context: Context, written: WrittenSecret, dropped: readonly
   warnOfDropped(context, dropped);
 }
 
-/** Writes for a SecretBinding: by a key that it lists, or by a pod's token where it lists `factor: Token`. */
-async function writeToBinding(context: Context, place: BindingSecretName, chosen: Chosen, ver?: number): Promise<void> {
-  const { writerToken, to } = chosen;
-  const { namespace, binding, secret } = place;
-  const values = await readSecretValues(context, chosen);
-  try {
-    const token =
-      writerToken === undefined ? undefined : readTextFile(writerToken, limits.tokenBytes, 'the token').trim();
-    using connected = await connect(context, token === undefined ? undefined : createIdentity());
-    const { client, identity } = connected;
-    const { signal } = context;
-    const witness = chosen.waitForPods ? await chooseWitness(context, chosen) : undefined;
-    const accepted = await acceptedHolders(context, connected, place, { to, cluster: chosen });
-    const written = await context
-      .progress(
-        'Storing',
-        (async () => {
-          await (token === undefined
-            ? registerByBinding(context, connected, place)
-            : client.registerTokenWriter(token, { signal }));
-          const pod = witness && (await podToWriteTo(context, connected, place, witness));
-          return client.writeBindingSecret({ ...place, to: accepted?.ids, pod, values, ver, signal });
-        })(),
-      )
-      .catch((error: unknown) => {
-        const id = token === undefined ? identity.id : undefined;
-        throw explainHolders(context, place, accepted, error) ?? explainWriting(context, place, id, error);
-      });
-    const { path, recipients, leftOut, receipt, header, opensOnce } = written;
-    const { id, exp } = header;
-    const keys = [...values.keys()];
-    context.output.result(
-      { path, ...(opensOnce ? { id } : { ver: written.ver }), keys, recipients, expiresAt: exp, receipt: receipt.jws },
-      [
-        opensOnce ? ['id', id] : ['version', String(written.ver)],
-        ['secret', `${secret}${opensOnce ? ', which one pod opens, once' : ''}`],
-        ['binding', `${namespace}/${binding}`],
-        ['keys', keys.join(', ')],
-        ['for', recipients.map((each) => (each.startsWith('spiffe:') ? each : nameAndId(context, each)))],
-        ['expires', exp === undefined ? 'never' : `${formatTime(exp)} (in ${formatDuration(exp - header.iat)})`],
-      ],
-    );
-    warnOfLeftOut(context, place, leftOut);
-    // A pod has no later write: each of its processes is told anew.
-    if (accepted !== undefined && token === undefined)
-      orWarn(context, () =>
-        context.knownBindings.of(connected.fingerprint).set(`${namespace}/${binding}`, accepted.ids),
-      );
-    noteTransient(context, client);
-    eraseValues(values);
-    if (witness !== undefined && !opensOnce) await keepBindings(context, connected, { places: [place], witness });
-  } finally {
-    eraseValues(values);
-  }
-}
-
-/** @param id - absent: a pod's token was the evidence */
-function explainWriting(
-  context: Context,
-  { namespace, binding, secret }: BindingSecretName,
-  id: string | undefined,
-  error: unknown,
-): unknown {
-  if (!isProblemError(error)) return error;
-  // The SDK compares the keys before it encrypts.
-  if (error.reason === 'keys_differ')
-    return new CommandError('usage', error.message, 'give each with --generate, --from-file or --from-env-file', error);
-  const place = `${namespace}/${binding}`;
-  const explained = explainProblem(error, {
-    denied: [
-      'denied',
-      `Cannot write: ${place} does not list this writer for ${secret}`,
-      id === undefined
-        ? 'its spec.writers.serviceAccounts must have the pod’s, with factor: Token'
-        : `its spec.writers.identities must have {name: …, thumbprint: ${id}, secrets: [${secret}]}`,
-    ],
-    not_found: ['gone', `Cannot write: there is no binding ${place}, or it has no key yet`, 'see "kubectl get lsb -A"'],
-  });
-  return explainSecretRefusal(context, `${place}/${secret}`, explained);
-}
-
-/** Options that say nothing about the secret of a binding, and those that speak of nothing else. */
+/** The options that apply only to a path, and those that apply only to a binding. */
 const ofPaths = ['file', 'expires', 'name', 'type', 'sameReaders'] as const satisfies readonly (keyof Chosen)[];
 const ofBindings = [
   'generate',
   'fromFile',
   'fromEnvFile',
   'writerToken',
+  'keyHeldBy',
   'kubeconfig',
   'context',
 ] as const satisfies readonly (keyof Chosen)[];
