@@ -175,6 +175,12 @@ openshift: auto
 policies:
   # Install them. Without them the second factor is one that a namespace's editor can forge
   enabled: true
+# Keepers, which application teams install themselves
+keepers:
+  # Groups that may read the ConfigMap letterlock-installation, which `letterlock keeper install` needs. It holds image
+  # names and the agent's settings, and no secret
+  installerGroups:
+    - system:authenticated
 # Who may reach the pods
 networkPolicy:
   # Install NetworkPolicies

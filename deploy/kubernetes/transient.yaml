@@ -154,6 +154,40 @@ data:
     log:
       level: info
 ---
+# Source: letterlock/templates/installation.yaml
+# The settings that a keeper pins. Namespace admins cannot read the server's own configuration, which can contain the
+# addresses of audit sinks. The service cannot write this ConfigMap.
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: letterlock-installation
+  namespace: letterlock-system
+  labels:
+    app.kubernetes.io/name: letterlock
+    app.kubernetes.io/instance: letterlock
+    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: letterlock-0.1.0
+data:
+  serverImage: "letterlock-server:0.1.0"
+  openShift: "false"
+  letterlock.yaml: |
+    kubernetes:
+      agent:
+        directOrigin: https://letterlock.letterlock-system.svc:8443
+        filesGroup: 65530
+        image: letterlock-agent:0.1.0
+        imagePullPolicy: IfNotPresent
+        limitCpu: none
+        limitMemory: 128Mi
+        logLevel: info
+        requestCpu: 10m
+        requestMemory: 32Mi
+        target: letterlock.letterlock-system.svc:9443
+        userId: 65532
+      namespace: letterlock-system
+    trustDomain: cluster.local
+---
 # Source: letterlock/templates/crds.yaml
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
@@ -1095,6 +1129,24 @@ subjects:
     name: letterlock-webhook-ca
     namespace: letterlock-system
 ---
+# Source: letterlock/templates/installation.yaml
+apiVersion: rbac.authorization.k8s.io/v1
+kind: Role
+metadata:
+  name: letterlock-installation
+  namespace: letterlock-system
+  labels:
+    app.kubernetes.io/name: letterlock
+    app.kubernetes.io/instance: letterlock
+    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: letterlock-0.1.0
+rules:
+  - apiGroups: [ '' ]
+    resources: [ configmaps ]
+    resourceNames: [ letterlock-installation ]
+    verbs: [ get ]
+---
 # Source: letterlock/templates/rbac.yaml
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
@@ -1144,6 +1196,27 @@ rules:
     resources: [ configmaps ]
     resourceNames: [ letterlock-trust ]
     verbs: [ get ]
+---
+# Source: letterlock/templates/installation.yaml
+apiVersion: rbac.authorization.k8s.io/v1
+kind: RoleBinding
+metadata:
+  name: letterlock-installation
+  namespace: letterlock-system
+  labels:
+    app.kubernetes.io/name: letterlock
+    app.kubernetes.io/instance: letterlock
+    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: letterlock-0.1.0
+roleRef:
+  apiGroup: rbac.authorization.k8s.io
+  kind: Role
+  name: letterlock-installation
+subjects:
+  - apiGroup: rbac.authorization.k8s.io
+    kind: Group
+    name: "system:authenticated"
 ---
 # Source: letterlock/templates/rbac.yaml
 apiVersion: rbac.authorization.k8s.io/v1

@@ -60,6 +60,10 @@ export const rights: readonly Right[] = [
   ...rightsOf('letterlock-webhook-ca', 'namespace', {
     'configmaps letterlock-trust: get': 'reads that CA, which the server publishes',
   }),
+  ...rightsOf('letterlock-installation', 'namespace', {
+    'configmaps letterlock-installation: get':
+      'lets the groups in `keepers.installerGroups` read the images and agent settings that a keeper pins',
+  }),
   ...rightsOf('letterlock-view', 'cluster', {
     'letterlock.dev/secretbindings,secretrecipients: get, list, watch': 'part of `view`: neither holds a secret',
   }),

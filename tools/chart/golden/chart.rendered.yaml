@@ -54,6 +54,14 @@
 #+ /data/letterlock.yaml/log/level: "debug"
 #+ /data/letterlock.yaml/threads: 2
 #+ /data/letterlock.yaml/pinnedInstanceKey: "AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA"
+--- # v1 ConfigMap letterlock-system/letterlock-installation
+# everything:
+#+ /data/serverImage: "registry.example/team/letterlock-server@sha256:aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa"
+#+ /data/letterlock.yaml/kubernetes/agent/image: "registry.example/team/letterlock-agent:2"
+#+ /data/letterlock.yaml/kubernetes/agent/digests: ["sha256:bbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbb"]
+#+ /data/letterlock.yaml/kubernetes/agent/formerImages: ["registry.example/team/letterlock-agent:1"]
+#+ /data/letterlock.yaml/kubernetes/agent/imagePullSecrets: ["agent-pull"]
+#+ /data/letterlock.yaml/trustDomain: "prod.example"
 --- # rbac.authorization.k8s.io/v1 ClusterRole /letterlock-server
 # everything:
 #+ /rules: {"apiGroups":[""],"resources":["pods/eviction"],"verbs":["create"]}

@@ -1,0 +1,74 @@
+/** Reads the settings of the installed chart that a keeper needs, with no more permissions than a namespace admin has. @module */
+import { parse } from 'yaml';
+import { CommandError, usage } from '../exit-status.ts';
+import type { OptionSpecs } from '../verb.ts';
+import { list, read, unlessDenied, type Kubectl } from './kubectl.ts';
+import { serverName, type StatefulSet } from './objects.ts';
+
+const defaultNamespace = 'letterlock-system';
+const publishedName = 'letterlock-installation';
+
+export const serviceNamespaceOption = {
+  '--service-namespace <name>': `namespace of the Letterlock service; default: found in the cluster, or ${defaultNamespace} if you may not search it`,
+} as const satisfies OptionSpecs;
+
+export interface Installation {
+  readonly namespace: string;
+  readonly serverImage: string | undefined;
+  /** The parsed `letterlock.yaml`, or undefined if the user may not read it. */
+  readonly configuration: unknown;
+  readonly isOpenShift: boolean;
+  /** False for an older chart, which does not publish its settings. The keeper in its image has no probes or pinned settings. */
+  readonly isPublished: boolean;
+}
+
+interface ConfigMap {
+  readonly data?: Readonly<Record<string, string>>;
+}
+
+/**
+ * Reads the ConfigMap that the chart publishes, or the server's own objects for an older chart. The service can write neither.
+ * @param serviceNamespace - The value of `--service-namespace`.
+ * @throws CommandError if there is no readable installation, or if more than one namespace seems to have one.
+ */
+export async function readInstallation(kubectl: Kubectl, serviceNamespace?: string): Promise<Installation> {
+  const server = await findServer(kubectl, serviceNamespace);
+  const namespace = server?.metadata.namespace ?? serviceNamespace ?? defaultNamespace;
+  const readData = async (name: string): Promise<ConfigMap['data']> =>
+    (await unlessDenied(read<ConfigMap>(kubectl, ['configmap', name, '-n', namespace])))?.data;
+  const published = await readData(publishedName);
+  if (published === undefined && server === undefined) {
+    throw new CommandError(
+      'denied',
+      `Cannot read the ConfigMap ${publishedName} in the namespace ${namespace}`,
+      'name the namespace of the service with --service-namespace, or ask its operator to upgrade the chart and to list your group in keepers.installerGroups',
+    );
+  }
+  const data = published ?? (await readData(serverName));
+  return {
+    namespace,
+    serverImage: published?.['serverImage'] ?? server?.spec.template.spec.containers[0]?.image,
+    configuration: data && (parse(data['letterlock.yaml'] ?? '') as unknown),
+    isOpenShift: published?.['openShift'] === 'true',
+    isPublished: published !== undefined,
+  };
+}
+
+/** Returns the server's StatefulSet, or undefined if the user may not list StatefulSets. */
+async function findServer(kubectl: Kubectl, namespace: string | undefined): Promise<StatefulSet | undefined> {
+  const scope = namespace === undefined ? ['-A'] : ['-n', namespace];
+  const words = ['statefulsets', ...scope, '-l', 'app.kubernetes.io/name=letterlock'];
+  const sets = await unlessDenied(list<StatefulSet>(kubectl, words));
+  if (sets === undefined) return undefined;
+  const servers = sets.filter(({ metadata }) => metadata.name === serverName);
+  if (servers.length === 0)
+    throw new CommandError('gone', 'Cannot find Letterlock in this cluster', 'install it: "letterlock quickstart"');
+  // Any tenant can create a StatefulSet of this name, and its image would then run with the keeper's key.
+  if (servers.length > 1) {
+    throw usage(
+      `Cannot tell which installation is genuine: ${servers.map(({ metadata }) => metadata.namespace).join(', ')} each have a StatefulSet ${serverName}`,
+      'name the namespace of the service with --service-namespace',
+    );
+  }
+  return servers[0];
+}
