@@ -90,6 +90,19 @@ describe('letterlock secret write --binding, where keepers hold the key', () => 
     expect(stdout).toMatch(new RegExp(`^for +${keeper.id}$`, 'm'));
   });
 
+  test('warns until a keeper that can read the version is running', async () => {
+    expect((await write(`--to ${keeper.id}`)).stderr).toContain('No keeper that can read this version is running');
+    const { LETTERLOCK_ADDRESS: address, LETTERLOCK_TRUST: pinned } = service.environment;
+    using client = new LetterlockClient({ address, trust: { pinned }, identity: keeper });
+    // The keeper polls for as long as the write takes, as a running one does.
+    const poll = (): Promise<unknown> => client.keyRequests({ namespace: 'shop', binding: 'orders-db' });
+    await poll();
+    const polling = setInterval(() => void poll().catch(() => undefined), 1000);
+    const { status, stderr } = await write().finally(() => clearInterval(polling));
+    expect(status).toBe(0);
+    expect(stderr).not.toContain('No keeper');
+  });
+
   test('asks for their ids if it knows nobody', async () => {
     const { status, stderr } = await write();
     expect(stderr).toContain('spec.keepers of the SecretBinding');

@@ -5,7 +5,7 @@ import type { Content } from './content-bytes.ts';
 import type { CallOptions, Deadline } from './deadline.ts';
 import { IntegrityError } from './errors.ts';
 import type { IdentityBook } from './identities.ts';
-import { bindingTarget, type ExpectedHolders, type LeftOut } from './key-holders.ts';
+import { bindingTarget, type ExpectedHolders, type KeyHolders, type LeftOut } from './key-holders.ts';
 import type { NextVersions } from './next-version.ts';
 import { askForReceipt, type Receipt } from './receipts.ts';
 import {
@@ -36,7 +36,7 @@ export interface WriteBindingSecretOptions extends CallOptions, BindingSecretNam
 }
 
 /** A stored version, or a wrap. */
-export interface WrittenBindingSecret {
+export interface WrittenBindingSecret extends Pick<KeyHolders, 'isKeeperRunning'> {
   readonly path: string;
   /** 1 of what opens once. */
   readonly ver: number;
@@ -83,7 +83,8 @@ export async function writeBindingSecret(
     const question = { route: isOnce ? 'wrap' : 'writeSecret', body: envelope } as const;
     const receipt = await askForReceipt(session, question, { id: header.id, eh, states: ['STORED'] }, deadline);
     const leftOut = 'keysets' in to ? to.leftOut : [];
-    return { path, ver: version, opensOnce: isOnce, header, recipients: to.recipients, leftOut, receipt };
+    const activity = 'isKeeperRunning' in to ? { isKeeperRunning: to.isKeeperRunning } : {};
+    return { path, ver: version, opensOnce: isOnce, header, recipients: to.recipients, leftOut, receipt, ...activity };
   };
   // Awaited here: the content is erased when this function is left.
   return await (ver === undefined && !isOnce ? next.store(path, () => undefined, deadline, store) : store(ver ?? 1));

@@ -51,6 +51,8 @@ export interface KeyHolders extends Pick<BindingKey, 'secrets' | 'atSeconds'> {
   /** Their identity ids. */
   readonly recipients: readonly string[];
   readonly leftOut: readonly LeftOut[];
+  /** Whether the service has recently heard from a keeper among the recipients. It is absent if the service does not say. */
+  readonly isKeeperRunning?: boolean;
   /** The secrets that open once, when writing to one pod. It is empty when writing to keepers or readers. */
   readonly once: BindingKey['once'];
   /** The names of the secrets that open once. They are written to a waiting pod, never to keepers. */
@@ -166,7 +168,11 @@ async function keyHolders(
   const recipients = keysets.map(({ id }) => id);
   const forOnePod = once.map(({ name }) => name);
   const atSeconds = await session.serverSeconds(deadline);
-  return { keysets, recipients, leftOut, once: [], forOnePod, secrets, atSeconds };
+  const reports = holders.flatMap(({ id, running }) =>
+    held === 'Pod' && recipients.includes(id) ? (running ?? []) : [],
+  );
+  const activity = reports.length === 0 ? {} : { isKeeperRunning: reports.includes(true) };
+  return { keysets, recipients, leftOut, once: [], forOnePod, secrets, atSeconds, ...activity };
 }
 
 async function onePod(session: Session, place: BindingPlace, pod: Keyset, deadline: Deadline): Promise<KeyHolders> {

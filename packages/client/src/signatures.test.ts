@@ -67,6 +67,7 @@ const examples = new Map<string, readonly unknown[]>(
       [kinds.hashes, [identity.id], [malformed]],
       [kinds.grantee, 'spiffe://td/ns/shop/sa/orders', 'bob', `spiffe://${marker}`],
       [kinds.verb, 'read', marker],
+      [kinds.keyHolder, 'Pod', 7],
       [kinds.keeperRefusal, 'pod_gone', marker],
       [kinds.namespace, 'shop', malformed, 'a.b'],
       [kinds.bindingName, 'orders.db', 'shop/orders', ''],

@@ -21,7 +21,8 @@ describe('lookUpBinding()', () => {
     { name: '--kubeconfig is missing', cluster: { kubeconfig: '/nonexistent/a' }, variables: {}, outcome: 'failed' },
     { name: '--context has no kubeconfig', cluster: { context: 'prod' }, variables: {}, outcome: 'failed' },
   ])('reports $outcome when $name', async ({ cluster, variables, outcome }) => {
-    expect(await lookUpBinding(place, cluster, { HOME: '/nonexistent', ...variables })).toMatchObject({ outcome });
+    const context = { environment: { HOME: '/nonexistent', ...variables }, signal: new AbortController().signal };
+    expect(await lookUpBinding(place, cluster, context)).toMatchObject({ outcome });
   });
 });
 

@@ -1,10 +1,10 @@
 /** Reads a SecretBinding from the Kubernetes API server, so that a writer need not ask the service who holds its key. @module */
 import type { BindingPlace } from '@letterlock/client';
 import { keyHolders, kubernetesGroup, type KeyHolder } from '@letterlock/protocol';
+import type { Context } from '../context.ts';
 import { CommandError } from '../exit-status.ts';
-import { apiOfPod, isInPod } from '../keeping/api-server.ts';
+import { isInPod, openApiServer } from '../keeping/api-server.ts';
 import { hasKubeconfig, kubectlOf, type ClusterChoice } from '../kubernetes/kubectl.ts';
-import type { Environment } from '../settings.ts';
 import { isIdentityId } from '../state/known-identities.ts';
 
 /** The parts of a SecretBinding that decide whom a writer encrypts to. */
@@ -31,15 +31,16 @@ const timeoutSeconds = 10;
 export async function lookUpBinding(
   { namespace, binding }: BindingPlace,
   cluster: ClusterChoice,
-  environment: Environment,
+  context: Pick<Context, 'environment' | 'signal'>,
 ): Promise<BindingLookup> {
+  const { environment } = context;
   const path = `/apis/${kubernetesGroup}/v1alpha1/namespaces/${namespace}/secretbindings/${binding}`;
   if (hasKubeconfig(cluster, environment)) return lookUpWithKubectl(path, cluster);
   // A kubeconfig that a pipeline failed to create must not pass for a writer without a cluster.
   if ([cluster.kubeconfig, cluster.context, environment['KUBECONFIG']].some(Boolean))
     return { outcome: 'failed', reason: 'the kubeconfig file for kubectl does not exist' };
   if (!isInPod(cluster, environment)) return { outcome: 'no-cluster' };
-  return lookUpInPod(async () => apiOfPod(environment)(path));
+  return lookUpInPod(async () => openApiServer(context, cluster)(path));
 }
 
 /**

@@ -14,7 +14,7 @@ import { explainSecretRefusal } from '../refusals.ts';
 import { eraseValues, readSecretValues } from '../secret-values.ts';
 import { formatDuration, formatTime } from '../time-text.ts';
 import { chooseHolders, type ChosenHolders } from './choose-holders.ts';
-import { explainHolders, warnOfLeftOut } from './explain-holders.ts';
+import { explainHolders, warnOfLeftOut, warnOfStoppedKeepers } from './explain-holders.ts';
 import { lookUpBinding, type BindingLookup } from './look-up-binding.ts';
 
 type BindingWriteOptions = WitnessChoice &
@@ -63,6 +63,9 @@ export async function writeToBinding(
     });
     showWritten(context, place, written, [...values.keys()]);
     warnOfLeftOut(context, place, written.leftOut);
+    // With --wait-for-pods, this process is about to run as a keeper itself.
+    const willKeep = witness !== undefined && written.recipients.includes(identity.id);
+    if (written.isKeeperRunning === false && !willKeep) warnOfStoppedKeepers(context, place);
     // A pod that writes with its token has no lasting state folder.
     if (token === undefined) orWarn(context, () => rememberHolders(context, connected, place, holders));
     noteTransient(context, client);
@@ -100,7 +103,7 @@ async function establishHolders(
   const remembered = context.knownBindings.of(fingerprint).get(`${place.namespace}/${place.binding}`);
   const lookup: BindingLookup =
     named === undefined
-      ? await context.progress('Reading the binding', lookUpBinding(place, options, context.environment))
+      ? await context.progress('Reading the binding', lookUpBinding(place, options, context))
       : { outcome: 'no-cluster' };
   const holders = chooseHolders({ place, named, stated, remembered, lookup, waitsForPods });
   for (const warning of holders.warnings ?? []) context.output.warn(warning);
