@@ -17,6 +17,7 @@ import { Metrics } from './metrics.ts';
 import { notify } from './notify.ts';
 import { OnceFolder } from './once/once-folder.ts';
 import { OnceSecrets } from './once/once-secrets.ts';
+import { PlanGate } from './plans/plan-gate.ts';
 import { pause } from './pause.ts';
 import { RestartRequest } from './restart-request.ts';
 import { RpcClient } from './rpc-client.ts';
@@ -109,12 +110,22 @@ export async function runAgent({ settings, paths = agentPaths, log, signal: oute
     ...common,
   });
   once.restore(store);
+  const gate = new PlanGate({
+    volume: paths.secrets,
+    trusted: settings.delivery.keepers,
+    agentId: identity.id,
+    namespace: settings.namespace,
+    store,
+    persist: (name, secret) => once.persist(name, secret),
+    log,
+  });
   const delivery = new Delivery({
     settings,
     identity,
     membership,
     store,
     once,
+    gate,
     write: (files) => {
       letIn(socket, files);
       restart.whileWriting(files, () => writeSet(paths.secrets, files));
@@ -187,6 +198,7 @@ export async function runAgent({ settings, paths = agentPaths, log, signal: oute
     server?.closeAllConnections();
     await Promise.allSettled(running);
     store.clear();
+    gate.keepOnly(new Set());
   }
 }
 

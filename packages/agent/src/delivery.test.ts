@@ -7,8 +7,9 @@ import { createLog } from './log.ts';
 import type { Link } from './membership.ts';
 import { Metrics } from './metrics.ts';
 import type { OnceSecrets } from './once/once-secrets.ts';
-import { SecretStore } from './secret-store.ts';
-import { valuesOf } from './testing/values.ts';
+import { PlanGate } from './plans/plan-gate.ts';
+import { SecretStore, type HeldSecret } from './secret-store.ts';
+import { serviceOrigin, valuesOf } from './testing/values.ts';
 import { Waiting } from './waiting.ts';
 
 const stops: AbortController[] = [];
@@ -29,7 +30,7 @@ const secretOf = (binding: string, wrap = ''): WatchEvent => ({
 const everything: WatchEvent = { binding: '', secret: '', version: 0, delivery: none, wrap: '', keys: [] };
 
 /** A pod that follows a service, which tells what a test makes it tell. */
-function following(delivery: PodDelivery = { files: [] }, mode: 'sidecar' | 'init' = 'sidecar') {
+function following(delivery: PodDelivery = { files: [] }, mode: 'sidecar' | 'init' = 'sidecar', keepsRunning = false) {
   const stop = new AbortController();
   stops.push(stop);
   const log = createLog({ level: 'error', write: () => undefined, now: () => new Date(0) });
@@ -54,20 +55,46 @@ function following(delivery: PodDelivery = { files: [] }, mode: 'sidecar' | 'ini
     isDue: () => true,
     isWaiting: false,
     keepOnly: () => undefined,
-    open: async ({ wrap }: { readonly wrap: string }) => ({
-      version: 1,
-      instance: trust.instanceKey.thumbprint,
-      wrap,
-      values: valuesOf({ value: wrap }),
-    }),
+    open: async (
+      { wrap }: { readonly wrap: string },
+      _link: Link,
+      _signal: AbortSignal,
+      accept: (secret: HeldSecret) => void,
+    ) =>
+      accept({
+        version: 1,
+        instance: trust.instanceKey.thumbprint,
+        wrap,
+        origin: serviceOrigin,
+        values: valuesOf({ value: wrap }),
+      }),
     owes: () => false,
     reasonOf: () => undefined,
   } as unknown as OnceSecrets;
+  const store = new SecretStore();
+  // No plan arrives in these tests, so nothing is written to the volume.
+  const gate = new PlanGate({
+    volume: '/nonexistent',
+    trusted: undefined,
+    agentId: '',
+    namespace: 'shop',
+    store,
+    persist: () => undefined,
+    log,
+  });
   const delivered = new Delivery({
-    settings: { namespace: 'shop', delivery, selector: 'spiffe://x/ns/shop/sa/orders', isWriter: false, mode },
+    settings: {
+      namespace: 'shop',
+      delivery,
+      selector: 'spiffe://x/ns/shop/sa/orders',
+      isWriter: false,
+      mode,
+      keepsRunning,
+    },
     identity: createIdentity(),
     membership: { link, linked: async () => link },
-    store: new SecretStore(),
+    store,
+    gate,
     once,
     write: (files) =>
       void sets.push(files.map(({ path, content }) => `${path}=${Buffer.from(content).toString()}`).join(' ')),
@@ -176,6 +203,28 @@ describe('Delivery', () => {
     delivered.checkTime();
     expect(await Promise.race([ended, new Promise((resolve) => setImmediate(resolve, 'waits'))])).toBe(is);
   });
+
+  test('keeps waiting despite onMissing Fail if the webhook has asked the sidecar to keep running', async () => {
+    const pod = { files: [], wait_timeout_seconds: 100, on_missing: 'Fail' } as const;
+    const { delivered, waiting, clock, until, list, tell, sets } = following(pod, 'sidecar', true);
+    await list(secretOf('orders'));
+    await until(() => waiting.current?.reason === 'NotWritten');
+    clock.seconds = 100;
+    delivered.checkTime();
+    tell(secretOf('orders', 'o1'));
+    await delivered.ready;
+    expect(sets).toEqual(['db/value=o1']);
+  });
+
+  test.each([{ binding: 'shop/..' }, { secret: '../../db/env' }, { wrap: '/../../db/env' }])(
+    'ignores an offer whose name could lead out of the folder for claims: %j',
+    async (change) => {
+      const { sets, until, list } = following();
+      await list({ ...secretOf('mail', 'm1'), secret: 'key', ...change }, secretOf('orders', 'o1'));
+      await until(() => sets.length === 1);
+      expect(sets).toEqual(['db/value=o1']);
+    },
+  );
 
   test('leaves a running pod the files of a binding that is gone, also when others change', async () => {
     const { sets, until, list, tell } = following({ files: [], bindings: ['mail', 'orders'] });

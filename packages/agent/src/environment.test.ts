@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import { agentVariables, writePodDelivery } from '@letterlock/protocol';
+import { agentVariables, keepRunningVariable, writePodDelivery } from '@letterlock/protocol';
 import { readEnvironment } from './environment.ts';
 
 const valid = {
@@ -26,6 +26,7 @@ describe('readEnvironment()', () => {
       agentTarget: valid.LETTERLOCK_AGENT_TARGET,
       pinnedInstanceKey: valid.LETTERLOCK_INSTANCE_KEY,
       mode: 'sidecar',
+      keepsRunning: false,
       isWriter: false,
       logLevel: 'info',
       delivery: { bindings: ['orders-db'], files: [] },
@@ -35,6 +36,14 @@ describe('readEnvironment()', () => {
       serviceAccount: 'orders',
       selector: 'spiffe://prod.example/ns/shop/sa/orders',
     });
+  });
+
+  test.each([
+    { mode: 'sidecar', keepsRunning: true },
+    { mode: 'init', keepsRunning: false },
+  ])('sets keepsRunning to $keepsRunning in mode $mode when the webhook asks for it', ({ mode, keepsRunning }) => {
+    const settings = readEnvironment({ ...valid, LETTERLOCK_MODE: mode, [keepRunningVariable]: 'true' });
+    expect(settings.keepsRunning).toBe(keepsRunning);
   });
 
   test('any means no pin', () => {

@@ -3,6 +3,7 @@ import {
   agentVariables,
   anyInstanceKey,
   isProblemError,
+  keepRunningVariable,
   ProblemError,
   readPodDelivery,
   workloadSelectorOf,
@@ -45,6 +46,8 @@ export function readEnvironment(environment: Readonly<Record<string, string | un
     /** Thumbprint of the instance key that must have signed the bundle; undefined: whichever the ConfigMap has. */
     pinnedInstanceKey: instanceKey === anyInstanceKey ? undefined : instanceKey,
     mode: oneOf('mode', 'sidecar', 'init'),
+    /** Whether a sidecar waits for missing secrets where it would otherwise exit. */
+    keepsRunning: environment[keepRunningVariable] === 'true' && value('mode') === 'sidecar',
     isWriter: oneOf('writer', 'true', 'false') === 'true',
     logLevel: oneOf('logLevel', ...logLevels),
     delivery: readDelivery(value('delivery')),

@@ -119,7 +119,10 @@ export class GrpcChannel {
     const { target, context, ping } = this.#o;
     const session = connect(`https://${target}`, { secureContext: context, settings: { enablePush: false } });
     this.#session = session;
-    const late = setTimeout(() => session.destroy(new Error('The connection took too long')), connectMilliseconds);
+    const late = setTimeout(
+      () => session.destroy(createTimeoutError('The connection took too long')),
+      connectMilliseconds,
+    );
     const pings = setInterval(
       () => demandAnswer(session, ping?.milliseconds ?? pingMilliseconds),
       ping?.everyMilliseconds ?? pingEveryMilliseconds,
@@ -139,9 +142,14 @@ export class GrpcChannel {
 /** Finds a connection that a node or a firewall has forgotten: without it the news of secrets would just not come. */
 function demandAnswer(session: ClientHttp2Session, milliseconds: number): void {
   if (session.destroyed || session.connecting) return;
-  const late = setTimeout(() => session.destroy(new Error('The service did not answer a ping')), milliseconds);
+  const late = setTimeout(() => session.destroy(createTimeoutError('The service did not answer a ping')), milliseconds);
   late.unref();
   session.ping(() => clearTimeout(late));
+}
+
+/** Has the same name as the error of `AbortSignal.timeout`, by which the agent tells slowness from a refused connection. */
+function createTimeoutError(message: string): Error {
+  return Object.assign(new Error(message), { name: 'TimeoutError' });
 }
 
 const headBytes = 5;

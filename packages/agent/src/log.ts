@@ -3,7 +3,8 @@ import { escapeJson, isProblemError } from '@letterlock/protocol';
 import { logLevels, type LogLevel } from './environment.ts';
 
 export type LogFacts = Readonly<Record<string, unknown>>;
-export type Log = Readonly<Record<LogLevel, (sentence: string, facts?: LogFacts) => void>>;
+/** `always` writes an `info` line at every log level. It is for the lines that keepers read. */
+export type Log = Readonly<Record<LogLevel | 'always', (sentence: string, facts?: LogFacts) => void>>;
 
 /** @param write - takes one line with its end */
 export function createLog(o: {
@@ -12,11 +13,13 @@ export function createLog(o: {
   readonly now: () => Date;
 }): Log {
   const most = logLevels.indexOf(o.level);
-  const at = (level: LogLevel) => (sentence: string, facts?: LogFacts) => {
-    if (logLevels.indexOf(level) > most) return;
-    o.write(`${escapeJson(JSON.stringify({ time: o.now().toISOString(), level, msg: sentence, ...facts }))}\n`);
-  };
-  return { error: at('error'), warn: at('warn'), info: at('info'), debug: at('debug') };
+  const at =
+    (level: LogLevel, isAlways = false) =>
+    (sentence: string, facts?: LogFacts) => {
+      if (!isAlways && logLevels.indexOf(level) > most) return;
+      o.write(`${escapeJson(JSON.stringify({ time: o.now().toISOString(), level, msg: sentence, ...facts }))}\n`);
+    };
+  return { error: at('error'), warn: at('warn'), info: at('info'), debug: at('debug'), always: at('info', true) };
 }
 
 /** What may be said about an error: names, never texts that others wrote. */

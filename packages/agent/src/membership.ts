@@ -10,6 +10,7 @@ import {
   agentKeyMessages,
   canonicalize,
   decodeBase64url,
+  deliveryPlanVersion,
   isProblemError,
   ProblemError,
   workloadLifetimes,
@@ -135,22 +136,28 @@ export class Membership {
   }
 
   async #enrol(trust: Trust, signal: AbortSignal): Promise<void> {
-    const { issuer, readToken, log, metrics } = this.#o;
+    const { issuer, readToken, metrics } = this.#o;
     const chain = await issuer.enrol(trust, readToken(), signal);
     this.#hold(chain);
     this.#connect(trust);
     metrics.count('enrolments');
-    log.info(agentKeyMessages.enrolled, { key: this.#o.identity.id, ends: this.#held!.endsAtSeconds });
+    this.#announceKey(agentKeyMessages.enrolled);
   }
 
   /** While it fails the certificate goes on to be used; once it has ended, the agent enrols again. */
   async #renew(trust: Trust, signal: AbortSignal): Promise<void> {
-    const { readToken, readRenewal, log, metrics } = this.#o;
+    const { readToken, readRenewal, metrics } = this.#o;
     const { body } = await this.#link!.rpc.call('Renew', () => canonicalize({ token: readToken() }), { signal });
     this.#hold(readRenewal(body));
     this.#connect(trust);
     metrics.count('renewals');
-    log.info(agentKeyMessages.renewed, { key: this.#o.identity.id, ends: this.#held!.endsAtSeconds });
+    this.#announceKey(agentKeyMessages.renewed);
+  }
+
+  /** Keepers read this line through the API server. It proves whose key this is, and that the agent enforces plans. */
+  #announceKey(message: string): void {
+    const { log, identity } = this.#o;
+    log.always(message, { key: identity.id, plans: deliveryPlanVersion, ends: this.#held!.endsAtSeconds });
   }
 
   /** @throws 'bad_proof' for a certificate of another key, 'unavailable' for one that has ended by the clock of this node */

@@ -1,10 +1,9 @@
-/** Reads the secrets of a binding: a fresh key for each delivery, and the reader's whole check of the answer. @module */
+/** Reads the secrets of a binding, with a fresh key for each delivery and a full check of the response. @module */
 import {
-  decodeContent,
   decodeSecretMap,
+  detachPlan,
   generateDeliveryKey,
   openDelivery,
-  secretMapType,
   type ExpectedDelivery,
   type OpenedDelivery,
   type OpeningKey,
@@ -12,43 +11,53 @@ import {
 import {
   bindingPathOf,
   canonicalize,
+  createPlanRequirement,
   deliveryResponse,
   ProblemError,
   readClaims,
   type JcsObject,
 } from '@letterlock/protocol';
 import type { Identity } from '@letterlock/client';
+import { verifyPlan } from './plans/plan-book.ts';
 import type { RpcClient } from './rpc-client.ts';
-import type { SecretValues, HeldSecret, Offer } from './secret-store.ts';
+import type { HeldSecret, Offer } from './secret-store.ts';
 import type { Trust } from './trust-folder.ts';
 
 export interface ReaderOptions {
   readonly rpc: Pick<RpcClient, 'call'>;
   readonly trust: Trust;
   readonly identity: Identity;
-  /** `spiffe://…` name of the pod's ServiceAccount. */
+  /** The `spiffe://…` name of the pod's ServiceAccount. */
   readonly selector: string;
-  /** Ids of the keepers that the pod believes. */
+  /** The ids of the keepers that the pod trusts. */
   readonly keepers?: readonly string[] | undefined;
   readonly namespace: string;
   readonly signal: AbortSignal;
 }
 
-/** The latest version. @throws 'not_found', 'gone', 'denied', 'unavailable', 'bad_envelope', 'bad_encoding' */
+/**
+ * Reads the newest version that the pod can open.
+ * @throws 'not_found', 'gone', 'denied', 'unavailable', 'bad_envelope', 'bad_encoding'
+ */
 export async function readSecret(
   offer: Pick<Offer, 'binding' | 'secret' | 'version'>,
-  o: ReaderOptions,
+  options: ReaderOptions,
 ): Promise<HeldSecret> {
-  const path = bindingPathOf(o.namespace, offer.binding, offer.secret);
-  const opened = await askForDelivery('Read', (rpk) => canonicalize({ path, rpk }), { path, sentBodyHashes: [] }, o);
-  using whole = opened.content;
-  // Told of this version, or a later one: an older one would be a rollback.
+  const path = bindingPathOf(options.namespace, offer.binding, offer.secret);
+  const expected = { path, sentBodyHashes: [] };
+  const opened = await askForDelivery('Read', (rpk) => canonicalize({ path, rpk }), expected, options);
+  using content = opened.content;
+  // A version older than the announced one would be a rollback.
   if (opened.header.ver < offer.version) throw new ProblemError('bad_envelope', { reason: 'secret_rollback' });
-  const { values } = decodeValues(whole.expose());
-  return { version: opened.header.ver, instance: o.trust.instanceKey.thumbprint, values };
+  const decoded = decodeSecret({ ...opened, content }, offer.binding, options);
+  return { version: opened.header.ver, instance: options.trust.instanceKey.thumbprint, ...decoded };
 }
 
-/** @param request - makes the body around the public half of the key that the answer will be for. @throws as `call`, 'bad_envelope' */
+/**
+ * Requests a delivery, and verifies and decrypts the response.
+ * @param request - Builds the request body around the public key that the response will be encrypted to.
+ * @throws 'bad_envelope', and the errors of `RpcClient.call`.
+ */
 export async function askForDelivery(
   method: 'Read' | 'Open',
   request: (rpk: JcsObject) => string,
@@ -73,9 +82,27 @@ export async function askForDelivery(
   });
 }
 
-/** Content of a binding's secret, and its values by key. @throws 'bad_encoding' */
-export function decodeValues(whole: Uint8Array): { readonly content: Uint8Array; readonly values: SecretValues } {
-  const { type, content } = decodeContent(whole);
-  if (type !== secretMapType) throw new ProblemError('bad_encoding', { reason: 'content_type' });
-  return { content, values: decodeSecretMap(content) };
+/**
+ * Decodes the values of a binding's secret, and collects the verified facts about its origin.
+ * @throws 'bad_encoding', or 'bad_envelope' if the content has a plan that is not its writer's plan for this agent.
+ */
+export function decodeSecret(
+  { header, content, passedBy }: OpenedDelivery,
+  binding: string,
+  { identity, namespace }: Pick<ReaderOptions, 'identity' | 'namespace'>,
+): Pick<HeldSecret, 'values' | 'origin'> {
+  const { map, jws } = detachPlan(content.expose());
+  const writerPlan = jws === undefined ? undefined : verifyPlan(jws, { agentId: identity.id, namespace, binding });
+  if (writerPlan !== undefined && (header.kind !== 'once' || writerPlan.signer !== header.wrt)) {
+    throw new ProblemError('bad_envelope', { reason: 'plan_not_of_writer' });
+  }
+  const origin = {
+    envelopeId: header.id,
+    opens: header.kind === 'once' ? 'Once' : 'Unlimited',
+    isEndToEnd: header.mode === 'e2e',
+    writer: { id: header.wrt, atSeconds: header.iat },
+    requirement: writerPlan === undefined ? passedBy?.requirement : createPlanRequirement(writerPlan.plan, header.wrt),
+    writerPlan,
+  } as const;
+  return { values: decodeSecretMap(map), origin };
 }

@@ -9,6 +9,7 @@ import {
   decodeDocument,
   decodeEvent,
   decodeStatusDetails,
+  deliveryPlanVersion,
   encodeDocument,
   framingBytes,
   headerNames,
@@ -174,7 +175,11 @@ export class RpcClient {
       iat: nowSeconds(),
       ...(writerToken === undefined ? {} : { writerTokenHash: hash43(writerToken) }),
     });
-    return { [proofKey]: proof, ...(writerToken === undefined ? {} : { [headerNames.writerToken]: writerToken }) };
+    return {
+      [proofKey]: proof,
+      ...(writerToken === undefined ? {} : { [headerNames.writerToken]: writerToken }),
+      ...(method === 'Watch' ? { [headerNames.plans]: String(deliveryPlanVersion) } : {}),
+    };
   }
 
   #keepNonce(nonce: unknown): void {

@@ -1,8 +1,13 @@
 import { describe, expect, test } from '@jest/globals';
 import { SecretStore, type HeldSecret } from './secret-store.ts';
-import { valuesOf } from './testing/values.ts';
+import { serviceOrigin, valuesOf } from './testing/values.ts';
 
-const held = (version: number, instance = 'one'): HeldSecret => ({ version, instance, values: valuesOf({ a: 'x' }) });
+const held = (version: number, instance = 'one'): HeldSecret => ({
+  version,
+  instance,
+  origin: serviceOrigin,
+  values: valuesOf({ a: 'x' }),
+});
 const offer = (version: number, secret = 'db') => ({ binding: 'b', secret, version, wrap: '', keys: [], delivery: {} });
 const isErased = ({ values }: HeldSecret): boolean => {
   try {

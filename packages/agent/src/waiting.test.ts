@@ -16,6 +16,17 @@ describe('reasonOf()', () => {
       error: new ProblemError('unavailable', { reason: 'grpc_unavailable' }),
       reason: 'ServerUnreachable',
     },
+    { name: 'an enrolment that times out', error: new ConnectionError('timeout', 'x', 'unknown'), reason: 'TimedOut' },
+    {
+      name: 'a handshake that times out',
+      error: new ConnectionError('connect_failed', 'x', 'not_sent', new DOMException('x', 'TimeoutError')),
+      reason: 'TimedOut',
+    },
+    {
+      name: 'a call that times out',
+      error: new ProblemError('unavailable', { reason: 'grpc_deadline_exceeded' }),
+      reason: 'TimedOut',
+    },
     { name: 'a refusal by HTTP', error: new LetterlockError('denied', {}), reason: 'Refused' },
     { name: 'a refusal by gRPC', error: new ProblemError('bad_proof', { reason: 'refused' }), reason: 'Refused' },
     { name: 'a service without its store', error: new LetterlockError('unavailable', {}), reason: 'ServerNotReady' },
@@ -47,6 +58,26 @@ describe('reasonOf()', () => {
 });
 
 describe('Waiting', () => {
+  test('calls the service unreachable only after two minutes of nothing but timeouts', () => {
+    let now = 0;
+    const waiting = new Waiting(
+      createLog({ level: 'error', write: () => undefined, now: () => new Date(0) }),
+      () => now,
+    );
+    const fail = (
+      seconds: number,
+      error: Error = new ConnectionError('timeout', 'x', 'unknown'),
+    ): string | undefined => {
+      now = seconds;
+      waiting.because('membership', error);
+      return waiting.current?.reason;
+    };
+    expect([fail(0), fail(119), fail(120)]).toEqual(['TimedOut', 'TimedOut', 'ServerUnreachable']);
+    expect([fail(130, new ProblemError('sealed')), fail(140), fail(259)]).toEqual(['Sealed', 'TimedOut', 'TimedOut']);
+    waiting.over('membership');
+    expect(fail(300)).toBe('TimedOut');
+  });
+
   test('says first what must be mended first, whatever came first', () => {
     const waiting = new Waiting(createLog({ level: 'error', write: () => undefined, now: () => new Date(0) }), () => 7);
     waiting.because('secrets', 'NotWritten');

@@ -2,12 +2,12 @@
  * Secrets of the pod that open once: what an earlier start has placed, when a wrap is tried, what was refused and why, and what is still to be acknowledged.
  * @module
  */
-import { decodeSecretMap } from '@letterlock/crypto';
-import { isProblemError } from '@letterlock/protocol';
+import { decodeSecretMap, encodeSecretMap, SecretBytes } from '@letterlock/crypto';
+import { concatBytes, decodeUtf8, encodeUtf8, isProblemError } from '@letterlock/protocol';
 import { errorFacts } from '../log.ts';
 import type { Link } from '../membership.ts';
 import type { Telemetry } from '../metrics.ts';
-import { nameOf, type HeldSecret, type Offer, type SecretStore } from '../secret-store.ts';
+import { nameOf, type HeldSecret, type Offer, type SecretName, type SecretStore } from '../secret-store.ts';
 import { acknowledgeOnce, openOnce, refusedOpening, type OpenOnceOptions } from './open-once.ts';
 
 export interface OnceSecretsOptions extends Omit<OpenOnceOptions, 'link' | 'signal'>, Telemetry {
@@ -27,6 +27,8 @@ const never = Number.POSITIVE_INFINITY;
 /** Of a wrap that ended unopened: somebody must write again. */
 const unopened: ReadonlySet<string> = new Set(['EXPIRED', 'REVOKED']);
 
+const newline = 0x0a;
+
 export class OnceSecrets {
   readonly #o: OnceSecretsOptions;
   /** By id of the wrap. */
@@ -43,7 +45,10 @@ export class OnceSecrets {
     const { folder, log } = this.#o;
     for (const { binding, secret, wrap, content } of folder.placed()) {
       try {
-        store.take(nameOf({ binding, secret }), { version: 1, instance: '', wrap, values: decodeSecretMap(content) });
+        const end = content.indexOf(newline);
+        const { origin, terms } = JSON.parse(decodeUtf8(content.subarray(0, Math.max(end, 0)))) as HeldSecret;
+        const values = decodeSecretMap(content.subarray(end + 1));
+        store.take(nameOf({ binding, secret }), { version: 1, instance: '', wrap, values, origin, terms });
         log.info('Found a secret that an earlier start had opened', { binding, secret });
       } catch (error) {
         log.error('Could not read what an earlier start had opened', { binding, secret, ...errorFacts(error) });
@@ -51,6 +56,17 @@ export class OnceSecrets {
         content.fill(0);
       }
     }
+  }
+
+  /**
+   * Stores a secret in the volume for later starts of the container. Its origin and terms are the first line of the same
+   * file, so that no start can find the values without them and follow the service's description instead.
+   */
+  persist({ binding, secret }: SecretName, { wrap = '', values, origin, terms }: HeldSecret): void {
+    using map = encodeSecretMap(values);
+    const firstLine = encodeUtf8(`${JSON.stringify({ origin, terms })}\n`);
+    using content = SecretBytes.take(concatBytes([firstLine, map.expose()]));
+    this.#o.folder.place({ binding, secret, wrap, content: content.expose() });
   }
 
   isDue({ wrap }: Pick<Offer, 'wrap'>): boolean {
@@ -78,8 +94,12 @@ export class OnceSecrets {
     for (const wrap of this.#refused.keys()) if (!wraps.has(wrap)) this.#refused.delete(wrap);
   }
 
-  /** Opens, and acknowledges as soon as the content is in the volume. @throws what may come right by itself, and refusals */
-  async open(offer: Offer, link: Link, signal: AbortSignal): Promise<HeldSecret> {
+  /**
+   * Opens a wrap, hands its content over, and then acknowledges it.
+   * @param accept - Takes over the secret. It persists a usable secret before it returns.
+   * @throws The service's refusal, or a temporary failure.
+   */
+  async open(offer: Offer, link: Link, signal: AbortSignal, accept: (secret: HeldSecret) => void): Promise<void> {
     const { metrics } = this.#o;
     const options = { ...this.#o, link, signal };
     let held: HeldSecret;
@@ -92,8 +112,8 @@ export class OnceSecrets {
     this.#refused.delete(offer.wrap);
     metrics.count('opens');
     this.#toAcknowledge.set(nameOf(offer), offer);
+    accept(held);
     await this.acknowledge(link, signal);
-    return held;
   }
 
   async acknowledge(link: Link, signal: AbortSignal): Promise<void> {

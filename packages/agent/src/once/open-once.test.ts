@@ -13,7 +13,7 @@ import { Metrics } from '../metrics.ts';
 import { RpcClient } from '../rpc-client.ts';
 import { SecretStore, type Offer } from '../secret-store.ts';
 import { AgentWorld, enrolToken, eventually, trustDomain, writerToken } from '../testing/agent-world.ts';
-import { valuesOf } from '../testing/values.ts';
+import { serviceOrigin, valuesOf } from '../testing/values.ts';
 import { writeSecret } from '../write-secret.ts';
 import { OnceFolder } from './once-folder.ts';
 import { OnceSecrets } from './once-secrets.ts';
@@ -128,10 +128,11 @@ function secrets(now = nowSeconds): { readonly once: OnceSecrets; readonly lines
   return { once: new OnceSecrets({ ...common, folder, identity, nowSeconds: now }), lines };
 }
 
+const ignore = (): void => undefined;
 const acts = (): readonly string[] => world.done().filter((act) => act.startsWith('wrap.'));
 
 describe('openOnce()', () => {
-  test('has its claim in the volume before the request leaves, and the content before it is acknowledged', async () => {
+  test('stores its claim before it sends the request, and hands the content over before it acknowledges', async () => {
     const seen: object[] = [];
     const given = options({
       before: (method, body) => {
@@ -141,9 +142,11 @@ describe('openOnce()', () => {
         seen.push({ method, isOwn, isSaved });
       },
     });
-    const { values } = await openOnce(offer, given);
-    expect(Buffer.from(values.get('value')!.expose()).toString()).toBe('only once');
-    await acknowledgeOnce(offer, given);
+    const { once } = secrets();
+    await once.open(offer, given.link, signal, (held) => once.persist(offer, held));
+    const store = new SecretStore();
+    once.restore(store);
+    expect(Buffer.from(store.held('orders-db/token')!.values.get('value')!.expose()).toString()).toBe('only once');
     // An attempt without a nonce comes first.
     expect(seen.at(0)).toEqual({ method: 'Open', isOwn: true, isSaved: true });
     expect(seen.at(-1)).toEqual({ method: 'Ack', isOwn: true, isSaved: true });
@@ -184,14 +187,12 @@ describe('openOnce()', () => {
     const claim = folder.claimOf(offer, offer.wrap)!;
     folder.saveClaim(offer, { ...claim, sent: [hash43('another request')] });
     await expect(openOnce(offer, options())).rejects.toMatchObject({ code: 'bad_envelope', reason: 'delivery_shared' });
-    expect(folder.placed()).toEqual([]);
   });
 
   test('takes no content of another secret of the binding', async () => {
     await expect(openOnce({ ...offer, secret: 'other' }, options())).rejects.toMatchObject({
       reason: 'delivery_other_item',
     });
-    expect(folder.placed()).toEqual([]);
   });
 
   test('acknowledges nothing that this start has not claimed', async () => {
@@ -206,7 +207,7 @@ describe('OnceSecrets', () => {
   test('acknowledges again when the answer was lost', async () => {
     const { once } = secrets();
     const { link: losingLink } = options(losing('Ack'));
-    await once.open(offer, losingLink, signal);
+    await once.open(offer, losingLink, signal, ignore);
     expect(once.isWaiting).toBe(true);
     await once.acknowledge(losingLink, signal);
     expect(once.isWaiting).toBe(false);
@@ -215,7 +216,7 @@ describe('OnceSecrets', () => {
 
   test('does not ask on after an answer that is not right', async () => {
     const { once } = secrets();
-    await expect(once.open({ ...offer, secret: 'other' }, link, signal)).rejects.toMatchObject({
+    await expect(once.open({ ...offer, secret: 'other' }, link, signal, ignore)).rejects.toMatchObject({
       code: 'bad_envelope',
     });
     expect([once.isDue(offer), once.reasonOf(offer)]).toEqual([false, 'NotTrusted']);
@@ -223,14 +224,16 @@ describe('OnceSecrets', () => {
     expect(once.isDue(offer)).toBe(true);
   });
 
-  test('an earlier start’s content is found, and what is damaged of it is said and left out', () => {
+  test('restores content with its terms, and logs and skips content that has lost them', () => {
     const { once, lines } = secrets();
     const [binding, wrap] = ['orders-db', 'A'.repeat(22)];
-    folder.place({ binding, secret: 'token', wrap, content: Buffer.from('{"value":"YQ"}') });
-    folder.place({ binding, secret: 'other', wrap, content: Buffer.from('{"value":') });
+    const terms = { delivery: { on_missing: 'Fail' }, keys: ['value'] } as const;
+    const held = { version: 1, instance: '', wrap, origin: serviceOrigin, terms, values: valuesOf({ value: 'a' }) };
+    once.persist({ binding, secret: 'token' }, held);
+    folder.place({ binding, secret: 'other', wrap, content: Buffer.from('{"value":"YQ"}') });
     const store = new SecretStore();
     once.restore(store);
-    expect(store.held('orders-db/token')).toMatchObject({ version: 1, wrap });
+    expect(store.held('orders-db/token')).toMatchObject({ version: 1, wrap, origin: serviceOrigin, terms });
     expect(store.held('orders-db/other')).toBeUndefined();
     expect(lines.join('')).toContain('Could not read what an earlier start had opened');
   });
@@ -245,7 +248,9 @@ describe('OnceSecrets', () => {
     let now = 1000;
     const { once, lines } = secrets(() => now);
     const call = () => Promise.reject(new ProblemError(code, { members: { st, at: 900, kid: 'k'.repeat(43) } }));
-    await expect(once.open(offer, { ...link, rpc: { call } as unknown as RpcClient }, signal)).rejects.toMatchObject({
+    await expect(
+      once.open(offer, { ...link, rpc: { call } as unknown as RpcClient }, signal, ignore),
+    ).rejects.toMatchObject({
       code,
     });
     expect([once.reasonOf(offer), once.isDue(offer), once.isWaiting]).toEqual([reason, false, again]);

@@ -1,4 +1,4 @@
-/** Opens and acknowledges a secret that opens once: the claim is in the pod's volume before it is sent, the content before it is acknowledged. @module */
+/** Opens and acknowledges a secret that opens once. The claim is stored in the pod's volume before it is sent. @module */
 import type { Identity } from '@letterlock/client';
 import { hash43, randomIdentifier, verifyReceipt } from '@letterlock/crypto';
 import {
@@ -11,7 +11,7 @@ import {
   type JcsObject,
 } from '@letterlock/protocol';
 import type { Link } from '../membership.ts';
-import { askForDelivery, decodeValues } from '../read-secret.ts';
+import { askForDelivery, decodeSecret } from '../read-secret.ts';
 import type { HeldSecret, Offer } from '../secret-store.ts';
 import type { OnceFolder } from './once-folder.ts';
 
@@ -62,13 +62,12 @@ export async function openOnce(offer: OnceOffer, o: OpenOnceOptions): Promise<He
     { id: offer.wrap, cid, sentBodyHashes: sent },
     { ...o, ...link },
   );
-  using whole = opened.content;
+  using content = opened.content;
   if (opened.header.path !== bindingPathOf(o.namespace, offer.binding, offer.secret)) {
     throw new ProblemError('bad_envelope', { reason: 'delivery_other_item' });
   }
-  const { content, values } = decodeValues(whole.expose());
-  folder.place({ ...offer, content });
-  return { version: 1, instance: link.trust.instanceKey.thumbprint, wrap: offer.wrap, values };
+  const decoded = decodeSecret({ ...opened, content }, offer.binding, o);
+  return { version: 1, instance: link.trust.instanceKey.thumbprint, wrap: offer.wrap, ...decoded };
 }
 
 /** Tells the service that the content is in the volume. Without a claim of this start there is nothing to tell. @throws */

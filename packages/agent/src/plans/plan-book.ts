@@ -1,0 +1,92 @@
+/**
+ * The verified delivery plans of this pod: the newest from each signer for each binding. They are also stored in the
+ * pod's volume, so that a restart of the agent's container does not take the pod back to an older plan or to none.
+ * @module
+ */
+import { mkdirSync, readdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { readDeliveryPlan, type SignedPlan } from '@letterlock/crypto';
+import { compareRevisions, ProblemError } from '@letterlock/protocol';
+
+export interface PlanBookOptions {
+  /** The volume of the pod's secrets. */
+  readonly volume: string;
+  /** The keys that the pod trusts. Without a list, each secret names the signers whose plans apply to it. */
+  readonly trusted: readonly string[] | undefined;
+}
+
+/** The agent that a plan must have been signed for, and the binding that it must describe. */
+export interface ExpectedPlan {
+  readonly agentId: string;
+  readonly namespace: string;
+  readonly binding: string;
+}
+
+/** Bounds the memory that a service can fill with plans of its own in a pod that has no list of trusted keys. */
+const maxPlans = 256;
+const suffix = '.jws';
+
+/**
+ * Verifies a plan's signature, and that the plan is for this agent and binding.
+ * @throws 'bad_encoding', 'too_large', 'bad_key', 'bad_proof', 'bad_envelope'
+ */
+export function verifyPlan(jws: string, { agentId, namespace, binding }: ExpectedPlan): SignedPlan {
+  const signed = readDeliveryPlan(jws);
+  if (signed.receiver !== agentId) throw new ProblemError('bad_envelope', { reason: 'plan_for_other_agent' });
+  if (signed.plan.namespace === namespace && signed.plan.binding === binding) return signed;
+  throw new ProblemError('bad_envelope', { reason: 'plan_of_other_binding' });
+}
+
+export class PlanBook {
+  readonly #folder: string;
+  readonly #trusted: readonly string[] | undefined;
+  /** By file name. */
+  readonly #plans = new Map<string, SignedPlan>();
+
+  /** Loads the plans that earlier starts of the container verified. They were signed for the keys of those starts. */
+  constructor({ volume, trusted }: PlanBookOptions) {
+    this.#folder = join(volume, '.agent', 'plans');
+    this.#trusted = trusted;
+    for (const file of listFolder(this.#folder).filter((name) => name.endsWith(suffix))) {
+      this.#plans.set(file, readDeliveryPlan(readFileSync(join(this.#folder, file), 'latin1')));
+    }
+  }
+
+  /** Returns the plans of a binding, newest first. */
+  plansOf(binding: string): readonly SignedPlan[] {
+    const plans = [...this.#plans.values()].filter(({ plan }) => plan.binding === binding);
+    return plans.toSorted((one, other) => compareRevisions(other.plan, one.plan));
+  }
+
+  /**
+   * Adds a plan that `verifyPlan` returned.
+   * @returns False if the same signer's plan of this revision or a later one is already here.
+   * @throws 'bad_envelope' if the pod does not trust the signer, 'too_large', or an error of the file system.
+   */
+  add(signed: SignedPlan): boolean {
+    const { signer, plan, jws } = signed;
+    if (this.#trusted?.includes(signer) === false) {
+      const detail = `The plan is signed by ${signer}, which is not among the keepers that this pod trusts`;
+      throw new ProblemError('bad_envelope', { reason: 'plan_signer_not_trusted', detail });
+    }
+    const file = `${plan.binding}.${signer}${suffix}`;
+    const known = this.#plans.get(file);
+    if (known !== undefined && compareRevisions(plan, known.plan) <= 0) return false;
+    if (known === undefined && this.#plans.size >= maxPlans) throw new ProblemError('too_large', { reason: 'plans' });
+    mkdirSync(this.#folder, { recursive: true, mode: 0o700 });
+    const next = join(this.#folder, '..next');
+    writeFileSync(next, jws, { mode: 0o600, flush: true });
+    renameSync(next, join(this.#folder, file));
+    this.#plans.set(file, signed);
+    return true;
+  }
+}
+
+function listFolder(folder: string): readonly string[] {
+  try {
+    return readdirSync(folder);
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return [];
+    throw error;
+  }
+}
