@@ -1,5 +1,5 @@
 /** Values of a secret from plain text, for tests. */
-import { decodeSecretMap, detachPlan, SecretBytes } from '@letterlock/crypto';
+import { SecretBytes } from '@letterlock/crypto';
 import type { SecretOrigin } from '../plans/decide-terms.ts';
 import type { SecretValues } from '../secret-store.ts';
 
@@ -10,11 +10,6 @@ export const serviceOrigin: SecretOrigin = {
   isEndToEnd: false,
   writer: { id: 'writer', atSeconds: 1 },
 };
-
-/** Decodes the content of a binding's secret without checking any plan, as an attacker who has decrypted it would. */
-export function decodeValues(whole: Uint8Array): { readonly values: SecretValues } {
-  return { values: decodeSecretMap(detachPlan(whole).map) };
-}
 
 export function valuesOf(texts: Readonly<Record<string, string | Uint8Array>>): SecretValues {
   return new Map(Object.entries(texts).map(([key, text]) => [key, SecretBytes.copy(Buffer.from(text as string))]));
