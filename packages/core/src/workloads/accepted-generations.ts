@@ -9,16 +9,27 @@ const settledSeconds = 3600;
 
 /** The newest, and each that its successor has not outlived by the time it is given. */
 export function acceptedOf<G extends Times>(generations: readonly G[], nowSeconds: number): readonly G[] {
-  return generations.filter((_, index) => isAccepted(generations, index, nowSeconds));
+  const times = correctDates(generations);
+  return generations.filter((_, index) => isAccepted(times, index, nowSeconds));
 }
 
 /** What nobody will write to again. It can be destroyed once nothing that is stored needs it. */
 export function retiredOf<G extends Times>(generations: readonly G[], nowSeconds: number): readonly G[] {
   const settled = nowSeconds - settledSeconds;
+  const times = correctDates(generations);
   return generations.filter(({ n }, index) => {
     // The next older one ends by when this one was made.
-    const isSuccessor = generations[index + 1]?.n === n - 1 && isAccepted(generations, index + 1, settled);
-    return !isSuccessor && !isAccepted(generations, index, settled);
+    const isSuccessor = generations[index + 1]?.n === n - 1 && isAccepted(times, index + 1, settled);
+    return !isSuccessor && !isAccepted(times, index, settled);
+  });
+}
+
+/** Dates no key later than a newer one. Otherwise, a clock that was a year ahead would keep old keys for that year. */
+function correctDates(generations: readonly Times[]): readonly Times[] {
+  let earliest = Infinity;
+  return generations.map(({ n, at }) => {
+    earliest = Math.min(earliest, at);
+    return { n, at: earliest };
   });
 }
 

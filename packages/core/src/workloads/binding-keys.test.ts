@@ -4,6 +4,9 @@ import { lifetimes } from '@letterlock/protocol';
 import { AuditTrail } from '../audit/audit-trail.ts';
 import type { Store } from '../store/store.ts';
 import { FixedClock } from '../store/testing/fixed-clock.ts';
+import { GuardedClock } from '../store/guarded-clock.ts';
+import { retiredOf } from './accepted-generations.ts';
+import { readGenerations } from './binding-key-record.ts';
 import { BindingKeys } from './binding-keys.ts';
 import { BindingWorld, instanceKey } from './testing/binding-world.ts';
 
@@ -121,13 +124,6 @@ describe('BindingKeys', () => {
     await expect(keys.ensure(...place)).resolves.toEqual(first);
   });
 
-  test('is not replaced by a clock in doubt, whose key would have no successor for as long as it is ahead', async () => {
-    await keys.ensure(...place);
-    world.clock.step(365 * 86_400);
-    world.clock.certain = undefined;
-    expect(seqOf(await keys.statement(...place))).toBe(1);
-  });
-
   test('is replaced once by replicas that are asked at once, and by a crowd', async () => {
     await keys.ensure(...place);
     world.clock.advance(300);
@@ -154,12 +150,6 @@ describe('BindingKeys', () => {
     expect(Math.min(...first)).toBeGreaterThan(1);
     expect(Math.min(...second)).toBeGreaterThan(Math.max(...first));
     expect(first.size + second.size).toBeLessThan(10);
-  });
-
-  test('is not made by a clock in doubt, by which nobody could tell when the one before it ends', async () => {
-    const { keyId } = await keys.ensure(...place);
-    world.clock.certain = undefined;
-    await expect(keys.keysForStoring(bnd, keyId)).resolves.toMatchObject({ from: { thumbprint: keyId }, toNumber: 1 });
   });
 
   test('is found among hundreds that were made since, and so is any of these', async () => {
@@ -218,15 +208,6 @@ describe('BindingKeys', () => {
       world.clock.advance(1);
       await expect(keys.refusalOf(bnd, keyId)).resolves.toBe('binding_key_not_current');
     });
-
-    test('only if it is the newest, while the clock is in doubt', async () => {
-      const older = await keys.ensure(...place);
-      const newest = await world.renewKey();
-      await expect(keys.refusalOf(bnd, older.keyId)).resolves.toBeUndefined();
-      world.clock.certain = undefined;
-      await expect(keys.refusalOf(bnd, older.keyId)).resolves.toBe('binding_key_not_current');
-      await expect(keys.refusalOf(bnd, newest.keyId)).resolves.toBeUndefined();
-    });
   });
 
   test('destroys all keys of a binding and of no other', async () => {
@@ -267,5 +248,67 @@ describe('BindingKeys', () => {
     for (const { value } of world.store.dump()) {
       expect(Buffer.from(value).toString('latin1')).not.toContain('orders-db');
     }
+  });
+});
+
+describe.each([
+  { when: 'at once', seconds: 0, isInDoubt: false },
+  { when: 'after ten minutes', seconds: 600, isInDoubt: false },
+  { when: 'after two hours', seconds: 7200, isInDoubt: true },
+  { when: 'after a month', seconds: 30 * 86_400, isInDoubt: true },
+])('a snapshot that is restored $when', ({ seconds, isInDoubt }) => {
+  let restored: BindingKeys;
+  let snapshotKeyId: string;
+  let isClockInDoubt: boolean;
+
+  beforeEach(async () => {
+    snapshotKeyId = (await keys.ensure(...place)).keyId;
+    const { store, barrier, audit, clock: machine } = world;
+    const record = new GuardedClock(machine, 'AAAAAAAAAAA').look({ record: undefined, checkpointAt: undefined });
+    machine.advance(seconds);
+    const clock = new GuardedClock(machine, 'BBBBBBBBBBB');
+    clock.look({ record, checkpointAt: undefined });
+    isClockInDoubt = clock.doubt !== undefined;
+    restored = new BindingKeys({ store, barrier, audit, clock, instanceKey });
+  });
+
+  test('stores every write under a new key, even for writers that fetched the same key', async () => {
+    expect(isClockInDoubt).toBe(isInDoubt);
+    const used = [snapshotKeyId];
+    for (let write = 0; write < 3; write += 1) {
+      await expect(restored.refusalOf(bnd, snapshotKeyId)).resolves.toBeUndefined();
+      used.push((await restored.keysForStoring(bnd, snapshotKeyId)).to.thumbprint);
+    }
+    expect(new Set(used).size).toBe(4);
+  });
+
+  test('gives writers the snapshot’s key only within that key’s five minutes', async () => {
+    expect(seqOf(await restored.statement(...place))).toBe(seconds < lifetimes.bindingKey ? 1 : 2);
+  });
+});
+
+describe('a key that is created while the clock is in doubt', () => {
+  const yearSeconds = 365 * 86_400;
+  const listRetired = async (nowSeconds: number) =>
+    retiredOf(await readGenerations(world, bnd), nowSeconds).map(({ n }) => n);
+
+  test('does not retire its predecessor early if the clock is behind', async () => {
+    const { keyId, createdAtSeconds } = await keys.ensure(...place);
+    world.clock.step(-yearSeconds);
+    world.clock.certain = undefined;
+    await keys.keysForStoring(bnd, keyId);
+    expect(await listRetired(createdAtSeconds + 60)).toEqual([]);
+    expect(seqOf(await keys.statement(...place))).toBe(2);
+  });
+
+  test('does not keep its predecessor for as long as the clock was ahead', async () => {
+    const { keyId, createdAtSeconds } = await keys.ensure(...place);
+    const { store, barrier, audit } = world;
+    const clock = new FixedClock();
+    clock.step(yearSeconds);
+    clock.certain = undefined;
+    await new BindingKeys({ store, barrier, audit, clock, instanceKey }).keysForStoring(bnd, keyId);
+    await keys.keysForStoring(bnd, keyId);
+    expect(await listRetired(createdAtSeconds + 86_400)).toEqual([2, 1]);
   });
 });
