@@ -3,7 +3,7 @@ import { imageValues } from '../run/installation.ts';
 import type { Step } from '../run/story.ts';
 import type { World } from '../run/world.ts';
 import { demandAsAdmin, everyServerReady, helm, inside, podsOf, servers, withValues } from './installation.ts';
-import { everyReaderHas, freshPodReads, startReading, writePassword } from './workloads.ts';
+import { admitPodsDuringRollout, everyReaderHas, freshPodReads, startReading, writePassword } from './workloads.ts';
 
 /** Roll-outs begin with the highest number. */
 const first = servers[2];
@@ -69,7 +69,7 @@ export const steps: readonly Step[] = [
     },
   },
   {
-    title: 'two admins list the image, and the upgrade ends by itself, without a failed read',
+    title: 'two admins list the image, and the upgrade ends by itself, without a failed read or a refused pod',
     seconds: 300,
     async run(world) {
       const digests = `${await world.imageDigest('server')} ${await world.imageDigest('successor')}`;
@@ -77,13 +77,14 @@ export const steps: readonly Step[] = [
       const waiting = await demandAsAdmin(world, 'anna', `quorum images ${digests} --file images.signed`);
       if (!waiting.includes('1 of 2')) throw new Error(waiting);
       await demandAsAdmin(world, 'carla', `quorum images ${digests} --file images.signed`);
-      world.kubectl(`${inside} rollout status statefulset/letterlock-server --timeout=200s`, { seconds: 210 });
+      const { attempts, refusals } = await admitPodsDuringRollout(world);
       await everyServerReady(world);
       const successor = await world.image('successor');
       const old = podsOf(world, 'server').filter(({ image }) => image !== successor);
       if (old.length > 0) throw new Error(`The servers are ${imagesOf(world)}`);
       const { reads, failures } = await stop();
-      world.note(`${reads} reads, ${failures} failed`);
+      world.note(`${reads} reads, ${failures} failed; pods were submitted ${attempts} times`);
+      if (refusals.length > 0) throw new Error(`The webhook refused pods:\n${refusals.join('')}`);
       if (reads === 0 || failures > 0) throw new Error(`${failures} of ${reads} reads failed`);
     },
   },

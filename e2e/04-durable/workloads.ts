@@ -1,7 +1,9 @@
 /** Who writes and who reads in this story. @module */
 import { once } from 'node:events';
+import { setTimeout as sleep } from 'node:timers/promises';
 import * as workloads from '../run/workloads.ts';
 import type { World } from '../run/world.ts';
+import { inside } from './installation.ts';
 
 export const shop = 'letterlock-durable-shop';
 export const ci = 'letterlock-durable-ci';
@@ -52,6 +54,40 @@ export function startReading(world: World): () => Promise<{ readonly reads: numb
     const lines = said.split('\n').filter((line) => line !== '');
     return { reads: lines.length, failures: lines.filter((line) => line !== 'read').length };
   };
+}
+
+/**
+ * Submits pods as dry runs, several times a second, until the server's rollout has finished.
+ * @returns how many times pods were submitted, and the errors of the webhook
+ */
+export async function admitPodsDuringRollout(
+  world: World,
+): Promise<{ readonly attempts: number; readonly refusals: readonly string[] }> {
+  const job = workloads.readingJob(await world.image('app'), shop, 'probe') as {
+    spec: { template: { metadata: object } };
+  };
+  const { template } = job.spec;
+  const pod = { ...template, apiVersion: 'v1', kind: 'Pod', metadata: { ...template.metadata, name: 'probe' } };
+  const input = JSON.stringify({ apiVersion: 'v1', kind: 'List', items: [pod, pod, pod] });
+  const rollout = world.startKubectl(
+    `${inside} rollout status statefulset/letterlock-server --timeout=200s`.split(' '),
+  );
+  rollout.stdout.resume();
+  const errors: string[] = [];
+  let attempts = 0;
+  while (rollout.exitCode === null && rollout.signalCode === null) {
+    const { status, stderr } = world.tryKubectl(`-n ${shop} create --dry-run=server -f -`, { input });
+    attempts += 1;
+    if (status !== 0) errors.push(stderr);
+    await sleep(100);
+  }
+  if (rollout.exitCode !== 0) throw new Error('The rollout of the server did not finish');
+  if (errors.length === attempts) throw new Error(`No pod was admitted: ${errors[0]}`);
+  // An overloaded test machine causes timeouts. A replica that is not listening refuses or resets the connection instead.
+  const refusals = errors.filter(
+    (error) => /webhook/.test(error) && !/deadline exceeded|Client\.Timeout|handshake timeout/.test(error),
+  );
+  return { attempts, refusals };
 }
 
 /** A pod that was not there before receives the secret. */

@@ -45,7 +45,7 @@ spec:
       port: 9443
       targetPort: grpc
 ---
-# For the API server: injection needs no store, so a sealed replica answers too. Of several replicas, those that answer change this label of the others.
+# For the API server: injection needs no store, so a sealed replica answers too. Readiness is ignored here, so replicas join and leave by changing their label.
 apiVersion: v1
 kind: Service
 metadata:

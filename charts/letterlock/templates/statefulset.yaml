@@ -20,7 +20,8 @@ spec:
     metadata:
       labels:
         {{- include "letterlock.selector" (list . "server") | nindent 8 }}
-        letterlock.dev/mode: {{ .Values.mode }}
+        {{- /* One of several replicas removes "-away" itself once its webhook works, and so joins the webhook's Service. */}}
+        letterlock.dev/mode: {{ .Values.mode }}{{ if gt (int (include "letterlock.replicas" .)) 1 }}-away{{ end }}
         {{- with .Values.podLabels }}
         {{- toYaml . | nindent 8 }}
         {{- end }}
@@ -33,6 +34,7 @@ spec:
       automountServiceAccountToken: false
       # Services of the namespace would otherwise fill LETTERLOCK_… variables, which are configuration.
       enableServiceLinks: false
+      # After SIGTERM, a replica leaves the Services and keeps serving for five seconds, so it needs no preStop hook.
       terminationGracePeriodSeconds: 30
       securityContext:
         {{- include "letterlock.securityContextOf" (list . .Values.podSecurityContext) | nindent 8 }}

@@ -172,6 +172,11 @@ export class Controller {
     return this.#leftOut.size;
   }
 
+  /** Whether all bindings have been listed once. Until then, the webhook cannot tell which bindings select a pod. */
+  get hasBindings(): boolean {
+    return this.#hasBindings;
+  }
+
   get #informers(): readonly Pick<Informer<never>, 'start' | 'stop'>[] {
     return [this.#bindings, this.#pods, this.#recipients, this.#namespaces];
   }

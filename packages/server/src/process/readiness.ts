@@ -21,7 +21,7 @@ export interface ReadinessSources {
   /** Undefined where no other replica is asked. */
   readonly peers: Pick<AskedPeers, 'isImageUnlisted'> | undefined;
   /** Undefined outside Kubernetes. */
-  readonly kubernetes: Pick<OpenedKubernetes, 'webhook'> | undefined;
+  readonly kubernetes: Pick<OpenedKubernetes, 'webhook' | 'isWebhookStarting'> | undefined;
 }
 
 /** Stands for every alarm of the installation; /readyz has its own name. */
@@ -55,7 +55,7 @@ export async function findUnreadyReasons(sources: ReadinessSources): Promise<rea
     ...(state === 'sealed' && peers?.isImageUnlisted() === true ? ['image_not_listed'] : []),
     ...(alarm === undefined ? [] : [alarm]),
     // Pods that ask for injection would be refused: a rollout must not go on, nor a release be called installed.
-    ...(kubernetes?.webhook()?.isServing() === false ? ['webhook_starting'] : []),
+    ...(kubernetes?.isWebhookStarting() === true ? ['webhook_starting'] : []),
     ...(installation.audit.isBlocked ? ['audit_blocked'] : []),
     ...(storage.space()?.isFull === true ? ['store_full'] : []),
     ...(isStoreAnswering ? [] : ['store_unavailable']),

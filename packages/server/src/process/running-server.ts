@@ -55,7 +55,7 @@ export interface RunningServer {
   readonly closed: Promise<void>;
   /** What SIGHUP should do: lets go of audit files that were moved, and looks at once for new certificates. Nothing else changes. */
   reopenFiles(): void;
-  /** Finishes requests in flight, for at most 10 s, and stops. */
+  /** Moves traffic to the other replicas in Kubernetes, finishes requests in flight for at most 10 s, and stops. */
   close(): Promise<void>;
 }
 
@@ -77,6 +77,7 @@ export function createRunningServer(o: RunningServerOptions): RunningServer {
   const close = async (): Promise<void> => {
     o.draining.abort();
     log.info('Draining');
+    await kubernetes?.drain();
     try {
       await o.everything.disposeAsync();
       log.info('Stopped');

@@ -14,7 +14,8 @@ import { Lease, leaseEveryMilliseconds } from '../kube/lease.ts';
 import type { ServerParts } from '../process/server-parts.ts';
 import { createSignedPodOf } from './signed-pod.ts';
 import { createUnsealedSources } from './controller-sources.ts';
-import { runReplicaKeeper } from './keep-replicas.ts';
+import { drainReplica } from './drain-replica.ts';
+import { runReplicaMonitor, type RunningMonitor } from './monitor-replicas.ts';
 import { runWebhook, type RunningWebhook } from './run-webhook.ts';
 
 export interface OpenedKubernetes {
@@ -28,6 +29,10 @@ export interface OpenedKubernetes {
   readonly replicaRefused: (replica: RefusedReplica) => void;
   /** Undefined until it is started, and where none is configured. */
   readonly webhook: () => RunningWebhook | undefined;
+  /** Whether the API server cannot have pods admitted by this replica yet, although a webhook is configured. */
+  readonly isWebhookStarting: () => boolean;
+  /** Moves traffic to the other replicas, if there are any. Call it before the listeners close. */
+  readonly drain: () => Promise<void>;
   /** Begins to elect, and to serve the webhook. */
   readonly start: () => void;
   readonly stop: () => Promise<void>;
@@ -101,6 +106,7 @@ export function openKubernetes(parts: ServerParts, api: ApiClient | undefined): 
   /** Ends in the opposite order what was begun. */
   const begun = new AsyncDisposableStack();
   let webhook: RunningWebhook | undefined;
+  let monitor: RunningMonitor | undefined;
   let guardTrials: RunningGuardTrials | undefined;
   return {
     ports,
@@ -112,11 +118,15 @@ export function openKubernetes(parts: ServerParts, api: ApiClient | undefined): 
         { namespace, name, uid },
         {
           reason: unlistedImageReason,
-          message: `It stays sealed: its image ${image} is not listed. As many admins as unseal run "letterlock quorum images DIGEST --file images.signed" with the digests of all server images, or unseal it by hand: "letterlock unseal"`,
+          message: `This replica stays sealed because its image ${image} is not listed. A quorum of admins must run "letterlock quorum images DIGEST --file images.signed" with all digests of the server images, which "letterlock image digests" prints. Or unseal it by hand: "letterlock unseal"`,
         },
       );
     },
     webhook: () => webhook,
+    isWebhookStarting: () => webhook !== undefined && (!webhook.isServing() || monitor?.hasJoined() === false),
+    async drain() {
+      if (monitor !== undefined) await drainReplica({ monitor, webhook, log });
+    },
     start() {
       const isLeading = (): boolean => lease.isLeading;
       const first = attempt();
@@ -142,7 +152,9 @@ export function openKubernetes(parts: ServerParts, api: ApiClient | undefined): 
       }
       const { webhook: address, health } = config.listen;
       if (health !== undefined && config.peers.length > 1) {
-        begun.defer(runReplicaKeeper({ api, namespace, pod, port: health.port, clock, log }));
+        const canAdmit = (): boolean => webhook?.isServing() === true && controller.hasBindings;
+        monitor = runReplicaMonitor({ api, namespace, pod, canAdmit, port: health.port, clock, log });
+        begun.defer(monitor.stop);
       }
       if (address === undefined || injection === undefined) return;
       const { bindingsFor } = controller.world;

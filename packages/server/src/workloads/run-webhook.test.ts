@@ -1,10 +1,13 @@
 import { X509Certificate } from 'node:crypto';
 import { afterEach, describe, expect, test } from '@jest/globals';
-import { ApiError, pathOf } from '../kube/api-client.ts';
+import pino from 'pino';
+import { loadConfig } from '../config/config.ts';
+import { ApiError, pathOf, type ApiClient } from '../kube/api-client.ts';
 import { FakeApi } from '../kube/testing/fake-api.ts';
 import { copyTrust } from '../kube/webhook-trust.ts';
+import { startServer } from '../main.ts';
 import { RawConnection } from '../testing/raw-connection.ts';
-import { startTestServer, type TestServer } from '../testing/test-server.ts';
+import { createAdmin, startTestServer, type TestServer } from '../testing/test-server.ts';
 
 const flags = {
   kubernetes: 'in-cluster',
@@ -77,7 +80,7 @@ async function until<T>(read: () => Promise<T | undefined> | T | undefined): Pro
   }
 }
 
-async function reasonsOf({ healthOrigin }: TestServer): Promise<readonly string[]> {
+async function reasonsOf({ healthOrigin }: Pick<TestServer, 'healthOrigin'>): Promise<readonly string[]> {
   const answer = (await (await fetch(`${healthOrigin}/readyz`)).json()) as { readonly reasons?: readonly string[] };
   return answer.reasons ?? [];
 }
@@ -265,4 +268,69 @@ describe('the webhook of a server', () => {
     };
     expect(server.logged.join('')).not.toContain(data['authority-0.key']!.slice(0, 40));
   });
+});
+
+describe('the webhook of one of several replicas', () => {
+  test('joins its Service once it knows the bindings, and still admits pods while it leaves', async () => {
+    const fake = new FakeApi();
+    await makeConfiguration(fake);
+    const pods = pathOf({ apiVersion: 'v1', resource: 'pods', namespace: 'letterlock-system' });
+    const ownPod = `${pods}/letterlock-server-0`;
+    const metadata = { name: 'letterlock-server-0', labels: { 'letterlock.dev/mode': 'durable-away' } };
+    await fake.ask({ method: 'POST', path: pods, body: { metadata } });
+    const isAway = async () => JSON.stringify(await fake.ask({ method: 'GET', path: ownPod })).includes('durable-away');
+    const [bindingsListed, leaving, left] = [0, 1, 2].map(() => Promise.withResolvers<void>());
+    const api: ApiClient = {
+      follow: (request) => fake.follow(request),
+      async ask(request) {
+        if (request.path.endsWith('/secretbindings')) await bindingsListed!.promise;
+        if (request.path !== ownPod || !JSON.stringify(request.body ?? {}).includes('-away')) return fake.ask(request);
+        leaving!.resolve();
+        await left!.promise;
+        // A pod that is gone needs no time for its endpoints to change, which keeps this test short.
+        await fake.ask({ method: 'DELETE', path: ownPod });
+        return fake.ask(request);
+      },
+    };
+    const config = loadConfig({
+      flags: {
+        ...flags,
+        'trust-domain': 'test.example',
+        store: 'memory',
+        'listen-direct': '127.0.0.1:0',
+        'listen-health': '127.0.0.1:0',
+        'init-certificates': ['one', 'two'].map((name) => createAdmin(name).pem),
+      },
+    });
+    // The configuration allows peers only with etcd, which this test does not need.
+    const peers = ['localhost:1', 'localhost:2'];
+    const server = await startServer({ ...config, peers }, { kubernetesApi: api, log: pino({ enabled: false }) });
+    try {
+      const port = await until(() => server.webhookPort);
+      const ca = Buffer.from(await until(async () => (await bundleOf(fake))[0]), 'base64').toString();
+      const countChecks = () => fake.requests.filter(({ method, path }) => method === 'GET' && path === pods).length;
+      const checksBefore = countChecks();
+      await until(() => (countChecks() >= checksBefore + 2 ? true : undefined));
+      expect([await isAway(), await reasonsOf(server)]).toEqual([true, ['webhook_starting']]);
+
+      bindingsListed!.resolve();
+      await until(async () => ((await reasonsOf(server)).length === 0 ? true : undefined));
+      expect(await isAway()).toBe(false);
+
+      const connection = await RawConnection.open(port, { ca, servername: 'letterlock-webhook.letterlock-system.svc' });
+      void server.close();
+      await leaving!.promise;
+      connection.send(
+        `POST /v1/admission/pod HTTP/1.1\r\nHost: a\r\nContent-Type: application/json\r\nContent-Length: ${review.length}\r\n\r\n${review}`,
+      );
+      const response = await connection.receive();
+      expect(response.headers['connection']).toBe('close');
+      expect(JSON.parse(response.body)).toMatchObject({ response: { allowed: true } });
+      expect(await askReview(port, ca)).toMatchObject({ allowed: true });
+    } finally {
+      bindingsListed!.resolve();
+      left!.resolve();
+      await server.close();
+    }
+  }, 60_000);
 });

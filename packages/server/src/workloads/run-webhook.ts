@@ -49,6 +49,8 @@ export interface RunningWebhook {
   readonly certificate: () => string | undefined;
   /** Looks at once whether there is another certificate to serve. */
   readonly reopenFiles: () => void;
+  /** Makes every further response close its connection, so that the API server connects to another replica. */
+  readonly stopKeepAlive: () => void;
   readonly stop: () => Promise<void>;
 }
 
@@ -68,6 +70,7 @@ export function runWebhook(o: WebhookOptions): RunningWebhook {
   let signedBy: string | undefined;
   let isServing = false;
   let isTrusted = true;
+  let keepsAlive = true;
   const features = createClusterFeatures({
     api: o.api,
     restartInPlace: config.restartInPlace,
@@ -88,6 +91,9 @@ export function runWebhook(o: WebhookOptions): RunningWebhook {
         answered: (outcome, seconds) => metrics.admissionAnswered(outcome, seconds),
         timeouts: webhookTimeouts,
         log,
+      });
+      server.prependListener('request', (_request, response) => {
+        if (!keepsAlive) response.setHeader('Connection', 'close');
       });
       try {
         port = await listen(server, o.address, { setting: 'listen.webhook', log });
@@ -176,6 +182,9 @@ export function runWebhook(o: WebhookOptions): RunningWebhook {
     port: () => port,
     certificate: () => served?.certificate,
     reopenFiles: () => stopLooking.runNow(),
+    stopKeepAlive() {
+      keepsAlive = false;
+    },
     async stop() {
       await Promise.all([stopLooking(), first]);
       await server?.[Symbol.asyncDispose]();

@@ -1,7 +1,7 @@
 import { beforeEach, describe, expect, test } from '@jest/globals';
 import pino from 'pino';
-import { pathOf } from '../kube/api-client.ts';
-import { createReplicaKeeper } from './keep-replicas.ts';
+import { ApiError, pathOf } from '../kube/api-client.ts';
+import { createReplicaMonitor } from './monitor-replicas.ts';
 import { FakeApi } from '../kube/testing/fake-api.ts';
 
 const namespace = 'letterlock-system';
@@ -28,12 +28,13 @@ async function serving(): Promise<Readonly<Record<string, boolean>>> {
   );
 }
 
-const keeperOf = (number: number) =>
-  createReplicaKeeper({
+const monitorOf = (number: number, canAdmit = () => true) =>
+  createReplicaMonitor({
     api,
     namespace,
     pod: `letterlock-server-${number}`,
-    answers: async (address) => !gone.has(address),
+    canAdmit,
+    responds: async (address) => !gone.has(address),
     nowSeconds: () => nowSeconds,
     log: pino({ enabled: false }),
   });
@@ -47,15 +48,17 @@ beforeEach(async () => {
 });
 
 describe('a replica that does not answer', () => {
-  test('is taken out of the Service the second time, and comes back when it answers', async () => {
-    const look = keeperOf(0);
+  test('is taken out of the Service at the second miss, and only it can put itself back', async () => {
+    const { check } = monitorOf(0);
     gone.add('letterlock-server-2');
-    await look();
+    await check();
     expect(await serving()).toMatchObject({ 'letterlock-server-2': true });
-    await look();
+    await check();
     expect(await serving()).toMatchObject({ 'letterlock-server-0': true, 'letterlock-server-2': false });
     gone.clear();
-    await look();
+    await check();
+    expect(await serving()).toMatchObject({ 'letterlock-server-2': false });
+    await monitorOf(2).check();
     expect(await serving()).toMatchObject({ 'letterlock-server-2': true });
   });
 
@@ -64,10 +67,10 @@ describe('a replica that does not answer', () => {
     { name: 'another one', number: 2, away: [0], acts: false },
     { name: 'one that sees nobody else', number: 1, away: [0, 2], acts: false },
   ])('is taken out by $name: $acts', async ({ number, away, acts }) => {
-    const look = keeperOf(number);
+    const { check } = monitorOf(number);
     for (const each of away) gone.add(`letterlock-server-${each}`);
-    await look();
-    await look();
+    await check();
+    await check();
     expect(await serving()).toMatchObject({ 'letterlock-server-0': !acts });
   });
 
@@ -77,9 +80,9 @@ describe('a replica that does not answer', () => {
     const path = pathOf({ ...place, name: 'letterlock-server-2' });
     const { metadata } = (await api.ask({ method: 'GET', path })) as { readonly metadata: { readonly uid: string } };
     api.requests.length = 0;
-    const look = keeperOf(0);
-    await look();
-    await look();
+    const { check } = monitorOf(0);
+    await check();
+    await check();
     const changes = api.requests.filter(({ method }) => method === 'PATCH');
     expect(changes).toEqual([expect.objectContaining({ path })]);
     expect(changes[0]).toMatchObject({ body: { metadata: { uid: metadata.uid } } });
@@ -89,8 +92,48 @@ describe('a replica that does not answer', () => {
     await api.ask({ method: 'DELETE', path: pathOf({ ...place, name: 'letterlock-server-2' }) });
     await makePod('letterlock-server-2', { 'letterlock.dev/mode': 'durable-away' });
     gone = new Set(['letterlock-server-0', 'letterlock-server-1']);
-    await keeperOf(2)();
+    await monitorOf(2).check();
     expect(await serving()).toMatchObject({ 'letterlock-server-2': true });
+  });
+});
+
+describe('a replica in a rolling upgrade', () => {
+  const name = 'letterlock-server-2';
+
+  beforeEach(async () => {
+    await api.ask({ method: 'DELETE', path: pathOf({ ...place, name }) });
+    await makePod(name, { 'letterlock.dev/mode': 'durable-away' });
+  });
+
+  test('joins the Service only once it can admit pods', async () => {
+    let canAdmit = false;
+    const monitor = monitorOf(2, () => canAdmit);
+    await monitor.check();
+    expect([(await serving())[name], monitor.hasJoined()]).toEqual([false, false]);
+    canAdmit = true;
+    await monitor.check();
+    expect([(await serving())[name], monitor.hasJoined()]).toEqual([true, true]);
+  });
+
+  test('does not count as joined if the API server refuses the label', async () => {
+    api.refuses = ({ method }) => method === 'PATCH';
+    const monitor = monitorOf(2);
+    await expect(monitor.check()).rejects.toBeInstanceOf(ApiError);
+    expect(monitor.hasJoined()).toBe(false);
+  });
+
+  test('leaves the Service right after it has joined, and its peers do not put it back', async () => {
+    const monitor = monitorOf(2);
+    await monitor.check();
+    expect(await monitor.leave()).toBe(true);
+    await monitorOf(0).check();
+    expect(await serving()).toMatchObject({ 'letterlock-server-0': true, [name]: false });
+  });
+
+  test('has nothing to join or leave if its pod has no label', async () => {
+    const monitor = monitorOf(7);
+    await monitor.check();
+    expect([monitor.hasJoined(), await monitor.leave()]).toEqual([true, false]);
   });
 });
 
@@ -109,9 +152,9 @@ describe('a replica that is being deleted', () => {
     api.requests.length = 0;
     if (isGone) gone.add(name);
     nowSeconds = deletedSeconds + since;
-    const look = keeperOf(0);
-    await look();
-    await look();
+    const { check } = monitorOf(0);
+    await check();
+    await check();
     const deletions = api.requests.filter(({ method }) => method === 'DELETE');
     const found = deletions.map((request) => [request.path, request.body]);
     expect(JSON.parse(JSON.stringify(found))).toMatchObject(

@@ -5,7 +5,7 @@ import { FixedClock } from '@letterlock/core/testing';
 import pino from 'pino';
 import { pathOf } from '../kube/api-client.ts';
 import { FakeApi } from '../kube/testing/fake-api.ts';
-import { runReplicaKeeper } from './keep-replicas.ts';
+import { runReplicaMonitor } from './monitor-replicas.ts';
 
 test('asks the health listener of each replica, and lets go the one that refuses', async () => {
   const asked: (string | undefined)[] = [];
@@ -31,7 +31,16 @@ test('asks the health listener of each replica, and lets go the one that refuses
   const clock = new FixedClock();
   const log = pino({ enabled: false });
   const pod = 'letterlock-server-0';
-  const stop = runReplicaKeeper({ api, namespace, pod, port, clock, log, everyMilliseconds: 1 });
+  const { stop } = runReplicaMonitor({
+    api,
+    namespace,
+    pod,
+    canAdmit: () => true,
+    port,
+    clock,
+    log,
+    everyMilliseconds: 1,
+  });
   expect(await promise).toBe(pathOf({ ...place, name: 'letterlock-server-2' }));
   await stop();
   server.close();

@@ -1,0 +1,37 @@
+/**
+ * Moves traffic away from a replica before it closes its listeners, so that a rolling upgrade refuses no pod.
+ *
+ * A `preStop` delay cannot do this. A terminating pod stays a ready endpoint of a Service that has
+ * `publishNotReadyAddresses`, and the API server keeps using its open connections whatever the endpoints say.
+ * @source https://github.com/kubernetes/endpointslice/blob/v0.36.3/utils.go
+ * @module
+ */
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { Logger } from 'pino';
+import type { RunningMonitor } from './monitor-replicas.ts';
+import type { RunningWebhook } from './run-webhook.ts';
+
+export interface DrainOptions {
+  readonly monitor: Pick<RunningMonitor, 'leave'>;
+  readonly webhook: Pick<RunningWebhook, 'stopKeepAlive'> | undefined;
+  readonly log: Pick<Logger, 'warn'>;
+  /** Waits until the endpoints have changed everywhere. Default: five seconds. */
+  readonly awaitPropagation?: () => Promise<void>;
+}
+
+/** Covers the EndpointSlice controller, and then the API servers or kube-proxy, which may sync only once a second. */
+const propagationMilliseconds = 5000;
+/** With the propagation and 10 s for open requests, this fits into the pod's grace period of 30 s. */
+const leaveTimeoutMilliseconds = 8000;
+
+/** Resolves when no new request should reach this replica. It never rejects, because the replica must stop regardless. */
+export async function drainReplica(options: DrainOptions): Promise<void> {
+  const { monitor, webhook, log, awaitPropagation = () => sleep(propagationMilliseconds) } = options;
+  webhook?.stopKeepAlive();
+  const leaving = monitor.leave().catch((error: unknown) => {
+    log.warn({ error }, "Could not leave the webhook's Service; pods may be refused until this replica has stopped");
+    return true;
+  });
+  const isBehindService = await Promise.race([leaving, sleep(leaveTimeoutMilliseconds, true, { ref: false })]);
+  if (isBehindService) await awaitPropagation();
+}
