@@ -26,6 +26,9 @@ image:
   tag: ""
   # `sha256:…`; wins over the tag
   digest: ""
+  # If `digest` names a multi-platform index: the digests of its platforms, as `letterlock image digests` prints them.
+  # CRI-O can report one of these for a server
+  platformDigests: []
   # When the kubelet pulls it
   pullPolicy: IfNotPresent
 # The sidecar that the webhook adds to pods
@@ -41,6 +44,9 @@ agent:
     # `sha256:…`, as the push of the image printed it; wins over the tag. Then no other image may enrol as an agent;
     # without a digest the name of the image decides alone
     digest: ""
+    # If `digest` names a multi-platform index: the digests of its platforms, as `letterlock image digests` prints them.
+    # CRI-O can report one of these for an agent
+    platformDigests: []
     # When the kubelet pulls it
     pullPolicy: IfNotPresent
   # Secrets with credentials for the agent's registry, as `{name: …}`. They are added to every injected pod, and must
@@ -49,8 +55,8 @@ agent:
   # Images, as written in pods, that running pods may still have and pods may still be created with: those of the
   # releases before this one
   formerImages: []
-  # Digests of agent images that running pods may still have; with any, `agent.image.digest` or the digest of that image
-  # must be known too
+  # Digests of agent images that running pods may still have, including their platform digests. If you list any, also
+  # set `agent.image.digest` or list the current image here
   formerDigests: []
   # Least severity that agents log
   logLevel: info
@@ -125,8 +131,8 @@ peerUnseal: attested
 # Which server pods are replicas of this installation: the API server says so
 attest:
   # Digests of the server images whose pods may be unsealed by another one, as the kubelet reports them; `image.digest`
-  # is one of them. They count at the initialisation: afterwards `letterlock quorum images` changes them. None: that of
-  # the pod that is initialised
+  # and `image.platformDigests` are among them. They count at the initialisation: afterwards `letterlock quorum images`
+  # changes them. None: that of the pod that is initialised
   images: []
 # Identities of workloads
 ca:

@@ -1316,7 +1316,7 @@ spec:
       targetPort: grpc
 ---
 # Source: letterlock/templates/services.yaml
-# For the API server: injection needs no store, so a sealed replica answers too. Of several replicas, those that answer change this label of the others.
+# For the API server: injection needs no store, so a sealed replica answers too. Readiness is ignored here, so replicas join and leave by changing their label.
 apiVersion: v1
 kind: Service
 metadata:
@@ -1463,6 +1463,7 @@ spec:
       automountServiceAccountToken: false
       # Services of the namespace would otherwise fill LETTERLOCK_… variables, which are configuration.
       enableServiceLinks: false
+      # After SIGTERM, a replica leaves the Services and keeps serving for five seconds, so it needs no preStop hook.
       terminationGracePeriodSeconds: 30
       securityContext:
         fsGroup: 65532

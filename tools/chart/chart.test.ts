@@ -25,6 +25,7 @@ describe('values', () => {
     ['an unknown key', { replica: 1 }, "additional properties 'replica' not allowed"],
     ['an unknown key inside', { etcd: { endpoint: [] } }, "additional properties 'endpoint' not allowed"],
     ['a webhook port that the API uses', { webhook: { port: 9443 } }, 'webhook.port is 9443'],
+    ['platform digests without a digest', { image: { platformDigests: [agentDigest] } }, 'need image.digest too'],
     ['a mode that does not exist', { mode: 'ha' }, "/mode': value must be one of"],
     ['an etcd in clear', { ...durable, etcd: { mode: 'external', endpoints: ['http://etcd:2379'] } }, noMatch],
     [
@@ -125,6 +126,37 @@ describe('values', () => {
     expect(agentOf(least)).not.toHaveProperty('digests');
     const agent = { image: { digest: agentDigest } };
     expect(agentOf({ ...least, agent })).toMatchObject({ digests: [agentDigest] });
+  });
+
+  test('pull images by their index digest, and accept their platform digests too', () => {
+    const [agentPlatform, server, serverPlatform] = ['a', 'b', 'c'].map((digit) => `sha256:${digit.repeat(64)}`);
+    const objects = render({
+      ...least,
+      image: { digest: server, platformDigests: [serverPlatform] },
+      agent: { image: { digest: agentDigest, platformDigests: [agentPlatform] } },
+    });
+    const { data } = objects.find(
+      ({ kind, metadata }) => kind === 'ConfigMap' && metadata.name === 'letterlock-server',
+    )!;
+    expect(parse((data as Record<string, string>)['letterlock.yaml']!)).toMatchObject({
+      attest: { kubernetes: { images: [server, serverPlatform] } },
+      kubernetes: { agent: { image: `letterlock-agent@${agentDigest}`, digests: [agentDigest, agentPlatform] } },
+    });
+  });
+
+  test('let each of several replicas join the webhook’s Service by itself, and a single one at once', () => {
+    const labelOf = (values: object): string | undefined => {
+      const { spec } = render(values).find(
+        ({ kind, metadata }) => kind === 'StatefulSet' && metadata.name === 'letterlock-server',
+      )!;
+      return (spec as { template: { metadata: { labels: Record<string, string> } } }).template.metadata.labels[
+        'letterlock.dev/mode'
+      ];
+    };
+    expect([labelOf({ ...durable, replicas: 2 }), labelOf({ ...durable, replicas: 1 })]).toEqual([
+      'durable-away',
+      'durable',
+    ]);
   });
 });
 

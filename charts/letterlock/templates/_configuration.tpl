@@ -73,7 +73,7 @@ kubernetes:
   guards: {{ .Values.policies.enabled }}
   agent:
     image: {{ include "letterlock.image" (list . .Values.agent.image) }}
-    {{- with concat (ternary (list .Values.agent.image.digest) list (ne .Values.agent.image.digest "")) .Values.agent.formerDigests }}
+    {{- with concat (include "letterlock.digestsOf" .Values.agent.image | fromYamlArray) .Values.agent.formerDigests }}
     digests:
       {{- toYaml . | nindent 6 }}
     {{- end }}

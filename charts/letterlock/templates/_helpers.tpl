@@ -58,9 +58,14 @@ app.kubernetes.io/component: {{ index . 1 }}
 {{- if ne (toString .Values.replicas) "<nil>" }}{{ .Values.replicas }}{{ else }}{{ ternary 1 3 (eq .Values.mode "transient") }}{{ end }}
 {{- end }}
 
+{{/* Every digest by which a kubelet may report an image, as a YAML list. Takes the image's values. */}}
+{{- define "letterlock.digestsOf" -}}
+{{- concat (list .digest) (default list .platformDigests) | compact | toYaml }}
+{{- end }}
+
 {{/* Digests of server images that a replica may run to be unsealed by another one, as a YAML list. */}}
 {{- define "letterlock.serverDigests" -}}
-{{- concat (ternary (list .Values.image.digest) list (ne .Values.image.digest "")) .Values.attest.images | uniq | toYaml }}
+{{- concat (include "letterlock.digestsOf" .Values.image | fromYamlArray) .Values.attest.images | uniq | toYaml }}
 {{- end }}
 
 {{/* User name of the server's ServiceAccount in admission. */}}
@@ -137,6 +142,11 @@ init.threshold: got {{ .Values.init.threshold }}, need at most the number of ini
 {{- end }}
 {{- if and (eq .Values.mode "transient") (gt (int (include "letterlock.replicas" .)) 1) }}
 replicas: got {{ include "letterlock.replicas" . }}, need 1 in transient mode, where each replica would have its own memory
+{{- end }}
+{{- range $name, $image := dict "image" .Values.image "agent.image" .Values.agent.image }}
+{{- if and $image.platformDigests (not $image.digest) }}
+{{ $name }}.platformDigests: need {{ $name }}.digest too; "letterlock image digests" prints both
+{{- end }}
 {{- end }}
 {{- range .Values.publicOrigins }}
 {{- if hasSuffix ":443" . }}

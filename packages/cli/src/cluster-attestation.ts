@@ -142,7 +142,7 @@ function rightImageOf(
   throw refused(
     name,
     `its image is ${image}, which is not pinned`,
-    `if that is the release that was rolled out: ${suggest('trust cluster')}, with all digests of it as --image`,
+    `if that is the release that was rolled out: ${suggest('trust cluster')}, with all digests of it as --image; "letterlock image digests" prints them`,
   );
 }
 

@@ -39,6 +39,7 @@ export const verbGroups: Readonly<Record<string, string>> = {
   kubernetes: 'Look at an installation in Kubernetes; the same as "kubectl letterlock"',
   init: 'Initialise a service, or make the certificates of its admins',
   share: 'Look after your share of the master key',
+  image: 'Inspect container images',
   quorum: 'Decide what takes several admins',
 };
 
@@ -100,6 +101,7 @@ export const verbTable: Readonly<Record<string, Readonly<Record<string, VerbEntr
     'audit tail': verb('Show the last lines of an audit file', auditFile, 'tailAudit'),
     dev: verb('Run a service for trying, with everything set up', () => import('./verbs/dev.ts')),
     quickstart: verb('Make the keys of admins and a values file for Kubernetes', () => import('./verbs/quickstart.ts')),
+    'image digests': verb('List the digests that identify an image', () => import('./verbs/image-digests.ts')),
     'kubernetes status': verb('Show the installation and its pods', kubernetesFile, 'showInstallation'),
     'kubernetes pods': verb('List the pods that have an agent', kubernetesFile, 'listPods'),
     'kubernetes explain': verb('Say what a pod gets, or why it gets nothing', kubernetesFile, 'explainPod'),

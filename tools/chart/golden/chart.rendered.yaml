@@ -95,7 +95,7 @@
 # durable:
 #+ /metadata/labels/letterlock.dev/mode: "durable"
 #+ /spec/replicas: 3
-#+ /spec/template/metadata/labels/letterlock.dev/mode: "durable"
+#+ /spec/template/metadata/labels/letterlock.dev/mode: "durable-away"
 #+ /spec/template/metadata/annotations/letterlock.dev/configuration: "8bc2e303377af8fa27efb8025136185c5bdf92f44213d4a0628b047e13e7b780"
 #- /spec/template/metadata/annotations/cluster-autoscaler.kubernetes.io/safe-to-evict
 #- /spec/template/metadata/annotations/karpenter.sh/do-not-disrupt

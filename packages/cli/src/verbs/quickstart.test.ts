@@ -57,6 +57,12 @@ describe('letterlock quickstart', () => {
     expect(values()).toMatchObject({ agent: { image: { digest } } });
   });
 
+  test('takes the platform digests of the agent after its index digest', async () => {
+    const [digest, ...platformDigests] = ['f', 'a', 'b'].map((digit) => `sha256:${digit.repeat(64)}`);
+    await run(`--mode transient --agent-digest ${[digest, ...platformDigests].join(',')}`);
+    expect(values()).toMatchObject({ agent: { image: { digest, platformDigests } } });
+  });
+
   test('asks for the mode at a terminal, until it understands the answer', async () => {
     const { status, output } = await runAtTerminal(
       ['quickstart'],

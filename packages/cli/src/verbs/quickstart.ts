@@ -1,5 +1,6 @@
 /** `letterlock quickstart`: keys of admins, a values file, and the command that installs. @module */
 import { join } from 'node:path';
+import { isImageDigest } from '@letterlock/protocol';
 import { stringify } from 'yaml';
 import { usage } from '../exit-status.ts';
 import { keepOldFiles, checkTarget, writeWholeFile } from '../files/write-file.ts';
@@ -30,8 +31,8 @@ export const verb = defineVerb({
       'names of the admins, 4 for durable are right for most; also of their files NAME.key and NAME.crt',
     '--threshold <number>': 'how many admins unseal together; default 1, or 2 when durable',
     '--registry <registry>': 'where your cluster pulls the images from',
-    '--agent-digest <digest>':
-      "of the agent's image there, sha256:…: no other image may then enrol; default: its name decides alone",
+    '--agent-digest <digest...>':
+      'digests of the agent\'s image, as "letterlock image digests --quiet" prints them; default: only its name is compared',
     '--namespace <namespace>': 'default letterlock-system',
     '--chart <chart>': 'folder, file or address of the chart; default charts/letterlock',
     '--folder <folder>': 'where to write; default: here',
@@ -58,11 +59,12 @@ export const verb = defineVerb({
     const threshold = options.threshold === undefined ? defaults[mode].threshold : Number(options.threshold);
     if (!Number.isInteger(threshold) || threshold < 1 || threshold > names.length)
       throw usage('Cannot use --threshold: need a number of the admins', `from 1 to ${names.length}`);
-    const { agentDigest: digest } = options;
-    if (digest !== undefined && !/^sha256:[0-9a-f]{64}$/.test(digest))
+    const { agentDigest: digests = [] } = options;
+    const [digest, ...platformDigests] = digests;
+    if (!digests.every((each) => isImageDigest(each)))
       throw usage(
         'Cannot use --agent-digest: need sha256: and 64 hexadecimal digits',
-        'the push of the image prints it',
+        '"letterlock image digests" prints the digests of an image',
       );
     const folder = options.folder ?? '.';
     const valuesFile = join(folder, valuesFileName);
@@ -75,7 +77,11 @@ export const verb = defineVerb({
     );
     const { registry } = options;
     const atRegistry = registry === undefined ? {} : { registry };
-    const agentImage = { ...atRegistry, ...(digest === undefined ? {} : { digest }) };
+    const agentImage = {
+      ...atRegistry,
+      ...(digest === undefined ? {} : { digest }),
+      ...(platformDigests.length === 0 ? {} : { platformDigests }),
+    };
     const values = {
       mode,
       init: { certificates: admins.map(({ certificate }) => certificate), threshold },
@@ -105,7 +111,7 @@ export const verb = defineVerb({
     noteKept(context, [...kept, ...admins.flatMap((admin) => admin.kept)]);
     if (digest === undefined)
       context.output.note(
-        `Agents will be known by the name of their image alone: better set agent.image.digest in ${valuesFile}, as the push of the image printed it.`,
+        `Agents will be known by the name of their image alone: better set agent.image.digest in ${valuesFile}, as "letterlock image digests" prints it.`,
       );
   },
 });

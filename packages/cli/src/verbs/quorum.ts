@@ -11,7 +11,7 @@ export const setImages = defineVerb({
     'A replica with another image stays sealed until admins unseal it by hand. Name the old and the new digest before an ' +
     'upgrade, the new one alone after it. As many admins as unseal run the same command, one after the other, with the same ' +
     'file.',
-  arguments: { '<digest...>': 'all that shall count: sha256: and 64 hexadecimal digits' },
+  arguments: { '<digest...>': 'all digests of the images, as "letterlock image digests" prints them' },
   options: quorumOptions,
   examples: {
     [`letterlock quorum images sha256:${'0a'.repeat(32)} sha256:${'1b'.repeat(32)} --file images.signed --key alice.key`]:

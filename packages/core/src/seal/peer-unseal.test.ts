@@ -425,6 +425,12 @@ describe('an unsealed replica', () => {
     test.each([
       { name: 'that of the process which was initialised', own: { image: listed }, o: {}, isGiven: true },
       { name: 'the configured ones alone', own: { image: listed }, o: { bootImages: [other] }, isGiven: false },
+      {
+        name: 'the platform digest that CRI-O reports for a configured index digest',
+        own: { image: listed, requestedImage: other },
+        o: { bootImages: [other] },
+        isGiven: true,
+      },
       { name: 'none where nobody can tell', own: {}, o: {}, isGiven: false },
       {
         name: 'none in memory, where nobody can join',
@@ -442,6 +448,15 @@ describe('an unsealed replica', () => {
           ({ reason }) => reason,
         ),
       ).toBe(isGiven || 'peer_image');
+    });
+
+    test('refuses a peer that only asks for a listed image in its spec', async () => {
+      const { a, b } = await replicas({ bootImages: [listed] });
+      const request = await requestOf(
+        b,
+        new FakeAttestor({ instance: 'pod-b', start: 'container-b', image: other, requestedImage: listed }),
+      );
+      await expect(ask(a, b, request)).rejects.toMatchObject({ reason: 'peer_image' });
     });
 
     test('is initialised without one where nothing attests it, and not while nobody can say', async () => {

@@ -13,6 +13,7 @@ const right: EnrolmentFacts = {
   sourceAddress: podAddress,
 };
 const pod = (change: Parameters<typeof podOf>[0]): Partial<EnrolmentFacts> => ({ pod: readLivePod(podOf(change)) });
+const platformDigest = `sha256:${'0c'.repeat(32)}`;
 const otherUid = 'ffffffff-2b39-4c52-9c0e-5a1f7d3e8b60';
 
 describe('decideEnrolment()', () => {
@@ -24,6 +25,13 @@ describe('decideEnrolment()', () => {
     {
       name: 'behind a mesh without an address',
       change: { sourceAddress: undefined, ...pod({ status: { podIP: undefined, podIPs: undefined } }) },
+    },
+    {
+      name: 'whose runtime reports a listed platform digest instead of the index digest in its spec',
+      change: {
+        ...pod({ agent: { image: `mirror.example/agent@${platformDigest}` } }),
+        forms: { settings: [settings], imageDigests: [imageDigest, platformDigest] },
+      },
     },
     { name: 'running', change: pod({ status: { phase: 'Running' } }) },
   ])('admits the pod $name', ({ change }) => {

@@ -82,6 +82,14 @@ describe('createKubernetesAttestor()', () => {
       shown: { start: 'containerd://next' },
     },
     {
+      name: 'the platform digest that CRI-O reports, beside the index digest that the pod asks for',
+      change: (pod: ServerPodObject) => ({
+        ...pod,
+        spec: { ...pod.spec, containers: [{ name: 'server', image: `server@sha256:${'1d'.repeat(32)}` }] },
+      }),
+      shown: { image: serverImage, requestedImage: `sha256:${'1d'.repeat(32)}` },
+    },
+    {
       name: 'an image that was loaded into the node',
       change: container({ ...status, imageID: serverImage }),
       shown: { image: serverImage },

@@ -82,7 +82,10 @@ export function createKubernetesAttestor(o: KubernetesAttestorOptions): BootAtte
       if (peer.hasEphemeral) throw denied('attestation_ephemeral_container');
       if (peer.container === undefined) throw denied('attestation_container');
       const { id: start, image } = peer.container;
-      return { instance: peer.uid, name: peer.name, start, image } satisfies AttestedBoot;
+      const requested = itemsOf(peer.pod.spec.containers).find(({ name }) => name === container)?.['image'];
+      const requestedImage = digestOf(String(requested));
+      const attested: AttestedBoot = { instance: peer.uid, name: peer.name, start, image };
+      return requestedImage === undefined ? attested : { ...attested, requestedImage };
     },
   };
 }

@@ -37,7 +37,7 @@ export const kubernetesSettings = {
   },
   'kubernetes.agent.digests': {
     ...listOf(imageDigest),
-    help: 'Digests of the agents that may enrol: that of kubernetes.agent.image, and of the two before it. None: the names of the images decide alone.',
+    help: 'Digests of the agent images that may enrol, including the digests of their platforms. If empty, only the names of the images are compared.',
   },
   'kubernetes.agent.formerImages': {
     ...listOf(readers.imageName),

@@ -1,5 +1,5 @@
 /** The attestation port: who says that a boot key is that of a process of this installation. @module */
-import { isProblemError, lifetimes, ProblemError } from '@letterlock/protocol';
+import { isProblemError, lifetimes, limits, ProblemError } from '@letterlock/protocol';
 import { bootViolation, readBoot, signBoot, type SigningKey } from '@letterlock/crypto';
 import type { MachineClock } from '../../store/index.ts';
 
@@ -21,6 +21,8 @@ export interface AttestedBoot {
   readonly name?: string;
   /** Digest of the image that it runs, which the quorum must have listed; absent where nobody can tell. Shape: `sha256:…` */
   readonly image?: string;
+  /** Digest that the pod's spec asks for. The spec can be edited, so this never identifies a peer. */
+  readonly requestedImage?: string;
 }
 
 export interface BootAttestor {
@@ -30,14 +32,26 @@ export interface BootAttestor {
   verify(evidence: BootEvidence): Promise<AttestedBoot>;
 }
 
-/** What this very process runs, as those who attest it say; none where nobody can tell. @throws 'unavailable' */
-export async function ownImages(attestor: BootAttestor, boot: string): Promise<readonly string[]> {
+/**
+ * Chooses the images whose replicas may unseal each other in a new installation.
+ *
+ * The image of this process counts if none is configured, or if its pod asks for a configured one: CRI-O can report a
+ * platform's digest for an image that was pulled by its index. This process is given every key in any case.
+ * @throws 'unavailable'
+ */
+export async function chooseFirstImages(
+  attestor: BootAttestor,
+  boot: string,
+  configured: readonly string[],
+): Promise<readonly string[]> {
   try {
-    const { image } = await attestor.verify({ boot, token: await attestor.present(boot) });
-    return image === undefined ? [] : [image];
+    const { image, requestedImage = '' } = await attestor.verify({ boot, token: await attestor.present(boot) });
+    const isOwnImageMeant = configured.length === 0 || configured.includes(requestedImage);
+    if (image === undefined || !isOwnImageMeant) return configured;
+    return [...new Set([...configured, image])].slice(0, limits.bootImages);
   } catch (error) {
-    // Of a process that is no replica nobody is asked to unseal another one.
-    if (isProblemError(error) && error.code === 'denied') return [];
+    // A process that is not a replica has no peers.
+    if (isProblemError(error) && error.code === 'denied') return configured;
     throw error;
   }
 }

@@ -5,7 +5,7 @@ import type { Barrier, Clock, Operation, Store } from '../../store/index.ts';
 import type { Admin } from '../records/admin-certificate.ts';
 import type { ConfigurationExpectations } from '../records/seal-configuration.ts';
 import { putBootImages, putPeerMode } from '../records/system-records.ts';
-import { ownImages, type BootAttestor } from './attestation.ts';
+import { chooseFirstImages, type BootAttestor } from './attestation.ts';
 import type { BootKeys } from './boot-keys.ts';
 import type { Unsealed } from './opened.ts';
 
@@ -37,9 +37,8 @@ export async function firstRecordsOf(
   { peerUnseal, bootImages = [], attestor, boot, isTransient, firstRecords }: SealStateOptions,
   nowSeconds: number,
 ): Promise<(barrier: Barrier) => readonly Operation[]> {
-  // An image that is given every key when it is initialised may as well unseal its peers.
-  const isOwn = bootImages.length === 0 && attestor !== undefined && !isTransient;
-  const images = isOwn ? await ownImages(attestor, boot.boot) : bootImages;
+  const hasPeers = attestor !== undefined && !isTransient;
+  const images = hasPeers ? await chooseFirstImages(attestor, boot.boot, bootImages) : bootImages;
   return (barrier) => [
     putPeerMode(barrier, peerUnseal, nowSeconds),
     ...(images.length === 0 ? [] : [putBootImages(barrier, images, nowSeconds)]),
