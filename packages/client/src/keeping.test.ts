@@ -1,11 +1,25 @@
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
+import { ProblemError, type DeliveryPlan } from '@letterlock/protocol';
 import type { LetterlockClient } from './client.ts';
-import { createIdentity } from './identity.ts';
-import type { KeyRequest } from './keeping.ts';
+import { Deadline } from './deadline.ts';
+import { createIdentity, verifyKeyset } from './identity.ts';
+import { passKeys, type KeyRequest } from './keeping.ts';
+import type { Session } from './session.ts';
 import { KeptBinding, keptBinding, type KeptPod } from './testing/kept-binding.ts';
 
 const keeperIdentity = createIdentity();
 const db = { ...keptBinding, secret: 'db' };
+const plan: DeliveryPlan = {
+  ...keptBinding,
+  uid: 'uid',
+  created: 1,
+  generation: 1,
+  delivery: {},
+  keepers: [],
+  pod_written: [],
+  secrets: [{ name: 'token', keys: ['password'], opens: 'Once' }],
+  writers: [],
+};
 let world: KeptBinding;
 let keeper: LetterlockClient;
 
@@ -53,6 +67,40 @@ describe('a keeper', () => {
     expect(await pod.read('db')).toBe('first');
   });
 
+  test('sees a pod that needs only a plan if it asks for such pods', async () => {
+    const pod = await world.addPod('orders-3');
+    const find = async (plans: boolean): Promise<KeyRequest | undefined> =>
+      (await keeper.keyRequests(keptBinding, { plans })).find(({ pod: { uid } }) => uid === pod.uid);
+    using key = await keeper.readFileKey(db);
+    await keeper.passKeys({ ...keptBinding, to: await requestOf(pod), keys: [key] });
+    await pod.offered(1);
+    expect(await find(false)).toBeUndefined();
+    expect(await find(true)).toMatchObject({ keyset: { id: pod.identity.id }, secrets: [], needsPlan: true });
+  });
+
+  test('does not pass keys without their plan if the server claims to have no route for plans', async () => {
+    const asked: string[] = [];
+    const session = {
+      requireIdentity: () => keeperIdentity,
+      serverSeconds: async () => 1,
+      call: async ({ route }: { readonly route: string }) => {
+        asked.push(route);
+        throw new ProblemError('not_found');
+      },
+    } as unknown as Session;
+    const pod = { uid: 'uid', name: 'orders-1', serviceAccount: 'orders' };
+    const to = { pod, keyset: verifyKeyset(createIdentity().keyset!), secrets: [], once: [] };
+    using key = await keeper.readFileKey(db);
+    const pass = (binding: string): Promise<void> =>
+      passKeys(session, { ...keptBinding, binding, to, keys: [key], plan }, new Deadline({}));
+    await expect(pass(keptBinding.binding)).rejects.toMatchObject({
+      code: 'unavailable',
+      reason: 'plans_not_supported',
+    });
+    await expect(pass('other')).rejects.toThrow('Cannot use the plan of shop/orders-db for shop/other');
+    expect(asked).toEqual(['passPlan']);
+  });
+
   test('takes no version that is older than one that it has seen', async () => {
     const seen = new Map([['k8s/shop/orders-db/db', 7]]);
     using other = world.client(keeperIdentity, { versions: seen });
@@ -87,6 +135,31 @@ describe('what opens once where pods hold the key', () => {
     const written = await writer.writeBindingSecret({ ...token, pod: request.keyset });
     expect(written).toMatchObject({ opensOnce: true, recipients: [pod.identity.id], header: { mode: 'e2e' } });
     expect(await pod.open()).toBe('for one');
+  });
+
+  test.each([
+    { name: 'describes another binding', change: { binding: 'other' }, says: 'Cannot use the plan of shop/other' },
+    {
+      name: 'gives the secret versions',
+      change: { secrets: [{ name: 'token', keys: [], opens: 'Unlimited' }] },
+      says: 'no secret token that opens once',
+    },
+    {
+      name: 'leaves no room for the values',
+      change: {
+        delivery: {
+          files: Array.from({ length: 25 }, (_, n) => ({
+            secret: 'token',
+            path: `f${n}`,
+            template: 'x'.repeat(16_384),
+          })),
+        },
+      },
+      says: "Shorten the values or the binding's templates",
+    },
+  ] as const)('is refused with a plan that $name', async ({ change, says }) => {
+    const pod = verifyKeyset(createIdentity().keyset!);
+    await expect(writer.writeBindingSecret({ ...token, pod, plan: { ...plan, ...change } })).rejects.toThrow(says);
   });
 
   test('is refused for a secret of all pods', async () => {

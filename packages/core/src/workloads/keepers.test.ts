@@ -1,7 +1,14 @@
 /** What keepers pass on to pods, as the service keeps it: who waits, what is accepted, and how long it lasts. @module */
 import { beforeEach, describe, expect, test } from '@jest/globals';
-import { openDeliveredKey, publicOf, publicOfOpening, sealKeeperSlot, generateOpeningKey } from '@letterlock/crypto';
-import { deliveryResponse, readClaims, type PassKeysRequest } from '@letterlock/protocol';
+import {
+  openDeliveredKey,
+  publicOf,
+  publicOfOpening,
+  sealKeeperSlot,
+  generateOpeningKey,
+  signDeliveryPlan,
+} from '@letterlock/crypto';
+import { deliveryResponse, readClaims, type DeliveryPlan, type PassKeysRequest } from '@letterlock/protocol';
 import { storedAudit } from '../audit/testing/stored-audit.ts';
 import { liveBinding } from '../policy/testing/fake-bindings.ts';
 import {
@@ -14,6 +21,9 @@ import {
   secretPath,
   trustDomain,
 } from './testing/binding-world.ts';
+import { keyRequests } from '../envelopes/delivery-record.ts';
+import { planRequests } from '../envelopes/plan-record.ts';
+import { deleteStoppedKeepers, KeeperPresence } from './keeper-presence.ts';
 import { Keepers } from './keepers.ts';
 import { deleteTraces } from './pod-traces.ts';
 import { workloadRows } from './workload-record.ts';
@@ -231,6 +241,148 @@ test('the key of an older version is not passed on as that of the latest', async
   await write(2);
   const passed = pass({ uid, slots: [{ ...old!, ver: 2 }] });
   await expect(passed).rejects.toMatchObject({ code: 'bad_envelope', reason: 'keeper_not_recipient' });
+});
+
+test('a request keeps its age and its refusal when the secret is rewritten', async () => {
+  const read = async () => (await keyRequests.read(world, { uid, binding: 'orders-db', secret: 'db' })).value;
+  await write();
+  await hasKey();
+  await pass({ uid, slots: [], refused: 'agent_image' });
+  const { at } = (await read())!;
+  world.clock.advance(5);
+  await write(2);
+  await hasKey(readerPod, 2);
+  expect(await read()).toMatchObject({ at, refused: 'agent_image', ver: 2 });
+});
+
+describe('plans', () => {
+  const sign = (change: Partial<DeliveryPlan> = {}, { by = keeper, to = readerPod } = {}): string => {
+    const origin = { namespace: 'shop', binding: 'orders-db', uid: kept.uid, created: 1, generation: 1 };
+    const secrets = [{ name: 'db', keys: [], opens: 'Unlimited' } as const];
+    const plan = { ...origin, delivery: {}, keepers: [], pod_written: [], secrets, writers: [], ...change };
+    return signDeliveryPlan({ plan, receiver: to.id, signer: by.sig });
+  };
+  const passPlan = (plan: string, podUid = uid): Promise<void> =>
+    keepers.pass(permission(), { plan, slots: [], uid: podUid });
+  const waitingPod = { keyset: readerPod.keyset.jws, name: 'orders-1', sa: 'orders', uid };
+
+  test('are requested apart from keys, until a keeper has passed one', async () => {
+    expect(await keepers.findPlans(toRead(), kept)).toEqual({ plans: [], isCurrent: false });
+    expect(await requests()).toEqual({ items: [], plans: [waitingPod] });
+    const plan = sign();
+    await passPlan(plan);
+    expect(await requests()).toEqual({ items: [] });
+    expect(await keepers.findPlans(toRead(), kept)).toEqual({ plans: [plan], isCurrent: true });
+  });
+
+  test.each([
+    { name: 'edited', change: { generation: 2 } },
+    { name: 'recreated', change: { uid: 'another' } },
+  ])('are requested again when the binding is $name, and a stale plan does not answer that', async ({ change }) => {
+    const stale = sign();
+    await passPlan(stale);
+    expect(await keepers.findPlans(toRead(), { ...kept, ...change })).toEqual({ plans: [stale], isCurrent: false });
+    await passPlan(sign());
+    expect((await requests()).plans).toEqual([waitingPod]);
+    const fresh = sign(change);
+    await passPlan(fresh);
+    expect(await requests()).toEqual({ items: [] });
+    expect(await keepers.findPlans(toRead(), { ...kept, ...change })).toEqual({ plans: [fresh], isCurrent: true });
+  });
+
+  test('do not count for the next key of the same pod', async () => {
+    await passPlan(sign());
+    const restarted = { ...makePodParty(), workload: readerPod.workload };
+    await enrol(restarted);
+    expect(await keepers.findPlans(toRead(restarted), kept)).toEqual({ plans: [], isCurrent: false });
+    await passPlan(sign({}, { to: restarted }));
+    expect((await keepers.findPlans(toRead(restarted), kept)).isCurrent).toBe(true);
+  });
+
+  test("record a keeper's refusal in their request", async () => {
+    await keepers.findPlans(toRead(), kept);
+    await pass({ uid, slots: [], refused: 'pod_changed' });
+    expect((await planRequests.read(world, { uid, binding: 'orders-db' })).value?.refused).toBe('pod_changed');
+  });
+
+  test('are deleted with their pod, and so are requests for them', async () => {
+    await passPlan(sign());
+    await keepers.findPlans(toRead(), { ...kept, generation: 2 });
+    await deleteTraces(world, uid);
+    expect(await requests()).toEqual({ items: [] });
+    expect((await keepers.findPlans(toRead(), kept)).plans).toEqual([]);
+  });
+
+  test.each([
+    {
+      name: 'in the name of another signer',
+      plan: sign({}, { by: readerPod }),
+      podUid: uid,
+      reason: 'keeper_not_caller',
+      code: 'bad_envelope',
+    },
+    {
+      name: 'for another key',
+      plan: sign({}, { to: keeper }),
+      podUid: uid,
+      reason: 'pod_key_replaced',
+      code: 'conflict',
+    },
+    {
+      name: 'for another binding',
+      plan: sign({ binding: 'mail' }),
+      podUid: uid,
+      reason: 'plan_of_other_binding',
+      code: 'bad_envelope',
+    },
+    { name: 'for a pod that is gone', plan: sign(), podUid: 'x', reason: 'pod_gone', code: 'conflict' },
+  ])('are refused $name', async ({ plan, podUid, code, reason }) => {
+    await expect(passPlan(plan, podUid)).rejects.toMatchObject({ code, reason });
+    expect((await keepers.findPlans(toRead(), kept)).plans).toEqual([]);
+  });
+});
+
+describe('a keeper that the pod does not trust', () => {
+  beforeEach(async () => {
+    world.bindings.trustedKeepers.set(uid, [makePodParty().id]);
+    await write();
+    await hasKey();
+  });
+
+  test('sees the pod only in the list that older keepers do not read', async () => {
+    expect(await requests()).toMatchObject({ items: [], plans: [{ uid }] });
+  });
+
+  test('can neither answer nor refuse its request', async () => {
+    await expect(pass({ uid, slots: await slots() })).rejects.toMatchObject({
+      code: 'denied',
+      reason: 'keeper_not_trusted',
+    });
+    await pass({ uid, slots: [], refused: 'agent_changed' });
+    const { value } = await keyRequests.read(world, { uid, binding: 'orders-db', secret: 'db' });
+    expect([value?.ver, value?.refused, await hasKey()]).toEqual([1, undefined, false]);
+  });
+});
+
+test('a keeper counts as running on every replica for 30 seconds, with one write per 10 seconds of polling', async () => {
+  const otherReplica = new KeeperPresence(world);
+  const isRunning = (): Promise<boolean> =>
+    otherReplica.isRunning({ ns: 'shop', binding: 'orders-db', keeper: keeper.id });
+  const readRevision = async (): Promise<number> => (await world.store.range({ key: 'any' })).revision;
+  expect(await isRunning()).toBe(false);
+  const before = await readRevision();
+  for (const seconds of [0, 5, 4, 1]) {
+    world.clock.advance(seconds);
+    await requests();
+  }
+  expect((await readRevision()) - before).toBe(2);
+  world.clock.advance(30);
+  await deleteStoppedKeepers(world, world.clock.nowSeconds());
+  expect(await isRunning()).toBe(true);
+  world.clock.advance(1);
+  expect(await isRunning()).toBe(false);
+  await deleteStoppedKeepers(world, world.clock.nowSeconds());
+  expect((await readRevision()) - before).toBe(3);
 });
 
 describe('what is written for a binding whose key pods hold', () => {

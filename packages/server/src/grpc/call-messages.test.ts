@@ -75,6 +75,7 @@ describe('the events of Watch', () => {
       given: { binding: '', secret: '', version: 0, delivery: Buffer.alloc(0), wrap: '', keys: [] },
     },
     { name: 'a secret that opens once', given: { ...event, version: 1, wrap: 'iTM3E3-mXIFyJ2MKOjYShQ' } },
+    { name: 'a plan', given: { ...event, plan: 'a.b.c' } },
     { name: 'a secret whose pods restart', given: { ...event, restarts: true } },
     { name: 'a secret that is not written', given: { ...event, version: 0 } },
     { name: 'a large version', given: { ...event, version: 2 ** 52 + 1 } },

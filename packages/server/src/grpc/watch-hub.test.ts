@@ -23,6 +23,8 @@ function streamed(names: readonly string[] = ['db']) {
     keys: undefined as readonly string[] | undefined,
     keyHeldBy: 'Service' as LiveBinding['keyHeldBy'],
     hasKey: false,
+    wantsPlans: false,
+    plans: [] as readonly string[],
     delivery: undefined as BindingDelivery | undefined,
   };
   const versions = new Map<string, number>();
@@ -40,7 +42,7 @@ function streamed(names: readonly string[] = ['db']) {
     wraps: { latest: async () => facts.wrap },
     keepers: {
       awaitWrite: async () => undefined,
-      findPlans: async () => ({ plans: [], isCurrent: true }),
+      findPlans: async () => ({ plans: facts.plans, isCurrent: facts.plans.length > 0 }),
       findReadableVersion: async (_: unknown, latest: number) => {
         asked.push(facts.hasKey);
         return facts.hasKey ? latest : 0;
@@ -62,6 +64,7 @@ function streamed(names: readonly string[] = ['db']) {
             namespace: 'shop',
             name: 'b',
             keyHeldBy: facts.keyHeldBy,
+            holders: [{ name: 'keeper', thumbprint: 'keeper' }],
             delivery: facts.delivery,
             secrets: [{ name: secret, opens, keys: facts.keys }],
           } as unknown as LiveBinding;
@@ -69,6 +72,7 @@ function streamed(names: readonly string[] = ['db']) {
           return { binding, secret, permission: permission as unknown as Permitted<'secret.read'> };
         });
       },
+      wantsPlans: facts.wantsPlans,
       emit: (event: WatchEvent) => {
         const { secret, version, wrap, keys, awaitsKey } = event;
         whole.push(event);
@@ -154,6 +158,26 @@ describe('WatchHub', () => {
     await until(() => looks.length >= 2);
     expect(asked).toHaveLength(length);
     expect(events).toEqual(['db 0', ' 0', 'db 1 awaits its key', 'db 1']);
+    stop.abort();
+    await followed;
+  });
+
+  test.each([
+    {
+      name: 'sends each plan once, before the key that came with it',
+      wantsPlans: true,
+      sent: ['first', 'db', '', 'second', 'db'],
+    },
+    { name: 'sends no plan to an agent that has not asked for plans', wantsPlans: false, sent: ['db', '', 'db'] },
+  ])('$name', async ({ wantsPlans, sent }) => {
+    const { facts, versions, whole, follow, stop } = streamed();
+    Object.assign(facts, { keyHeldBy: 'Pod', hasKey: true, wantsPlans, plans: ['first'] });
+    const followed = follow();
+    await until(() => whole.some(({ binding }) => binding === ''));
+    facts.plans = ['first', 'second'];
+    versions.set('k8s/shop/b/db', 1);
+    await until(() => whole.some(({ version }) => version === 1));
+    expect(whole.map(({ plan, secret }) => plan ?? secret)).toEqual(sent);
     stop.abort();
     await followed;
   });
