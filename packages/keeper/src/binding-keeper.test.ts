@@ -1,10 +1,8 @@
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from '@jest/globals';
 import { createIdentity, type FileKey, type KeyRequest, type LetterlockClient } from '@letterlock/client';
 import { KeptBinding, keptBinding, type KeptPod } from '@letterlock/client/testing/kept-binding';
-import { agentImageDigest, podOf } from '@letterlock/core/testing';
 import { verifyKeyset } from '@letterlock/crypto';
-import { agentStartupCommand } from '@letterlock/protocol';
-import { FakeApiServer, replicaSet } from './testing/fake-api-server.ts';
+import { FakeApiServer, replicaSet, testPins } from './testing/fake-api-server.ts';
 import { BindingKeeper, type BindingKeeperOptions, type KeeperEvent } from './binding-keeper.ts';
 import { ClusterWitness } from './verification/cluster-witness.ts';
 
@@ -49,15 +47,12 @@ interface Shown {
 
 /** The pod in the cluster, as the service injected it unless said otherwise. */
 function show({ name, uid, identity }: Pick<KeptPod, 'name' | 'uid' | 'identity'>, change: Shown = {}): void {
-  const image = `registry.example/agent@${change.image ?? agentImageDigest}`;
-  const pod = podOf({ metadata: { name, uid, ownerReferences: change.owners ?? [replicaSet] }, agent: { image } });
-  const spec = pod['spec'] as Readonly<Record<'initContainers' | 'containers', readonly object[]>>;
-  const startupProbe = { exec: { command: agentStartupCommand } };
-  const initContainers = spec.initContainers.map((each) => ({ ...each, startupProbe, ...change.agent }));
-  const containers = spec.containers.map((each) => ({ ...each, ...change.application }));
-  const metadata = { namespace: keptBinding.namespace, name };
-  const log = [{ level: 'info', msg: 'Enrolled', key: change.keyId ?? identity.id }];
-  cluster.putPod({ metadata }, { ...pod, spec: { ...spec, initContainers, containers } }, log);
+  const pod = cluster.admitPod({ name, uid, key: change.keyId ?? identity.id, understandsPlans: false });
+  if (change.image !== undefined) pod.status.initContainerStatuses[0]!.imageID = change.image;
+  Object.assign(pod.metadata, { ownerReferences: change.owners ?? [replicaSet] });
+  Object.assign(pod.spec.initContainers[0]!, change.agent);
+  Object.assign(pod.spec.containers[0]!, change.application);
+  cluster.updatePod(pod);
 }
 
 function keeperOf(change: Partial<BindingKeeperOptions> = {}): BindingKeeper {
@@ -65,7 +60,7 @@ function keeperOf(change: Partial<BindingKeeperOptions> = {}): BindingKeeper {
     client,
     place: keptBinding,
     keeperId: one.id,
-    witness: new ClusterWitness({ read: cluster.read, images: async () => [agentImageDigest] }),
+    witness: new ClusterWitness({ read: cluster.read, pins: async () => testPins }),
     tell: (event) => void told.push(event),
     milliseconds: () => milliseconds,
     ...change,

@@ -12,9 +12,7 @@ import {
 } from '@letterlock/client';
 import { isProblemError } from '@letterlock/protocol';
 import { KeeperError } from './keeper-error.ts';
-import type { Loose } from './verification/check-agent.ts';
-import type { Witness } from './verification/cluster-witness.ts';
-import { isKeptBy, isWriterListed, type Refusal } from './verification/judge-pod.ts';
+import { isKeptBy, isWriterListed, type Loose, type Refusal, type Witness } from './verification/index.ts';
 
 export type KeeperEvent = { readonly request: KeyRequest } & (
   { readonly passed: readonly { readonly name: string; readonly ver: number }[] } | { readonly refused: Refusal }
@@ -84,9 +82,8 @@ export class BindingKeeper implements Disposable {
   async #serve(request: KeyRequest, binding: Loose | undefined): Promise<void> {
     const { place, witness } = this.#o;
     try {
-      const refusal =
-        (binding === undefined ? undefined : await witness?.judge(place, binding, request)) ??
-        (await this.#pass(request, binding));
+      const verdict = binding && (await witness?.verify(place, binding, request, this.#o.keeperId));
+      const refusal = verdict !== undefined && 'reason' in verdict ? verdict : await this.#pass(request, binding);
       if (refusal === undefined) this.#waiting.delete(nameOf(request));
       else await this.#refuse(request, refusal);
     } catch (error) {

@@ -1,5 +1,5 @@
 /** The cluster as witness for a keeper, with the images of the agent that its owner names or the installed chart lists. @module */
-import { ClusterWitness, looseOf } from '@letterlock/keeper';
+import { ClusterWitness, looseOf, pinsFromDigests } from '@letterlock/keeper';
 import { parse } from 'yaml';
 import type { Context } from '../context.ts';
 import { usage } from '../exit-status.ts';
@@ -40,7 +40,7 @@ export async function chooseWitness(
     );
   }
   const api = openApiServer({ environment, signal }, cluster);
-  return new ClusterWitness({ read: api, images, withoutTemplate });
+  return new ClusterWitness({ read: api, pins: async () => pinsFromDigests(await images()), withoutTemplate });
 }
 
 const digest = /^sha256:[0-9a-f]{64}$/;

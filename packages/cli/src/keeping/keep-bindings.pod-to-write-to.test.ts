@@ -16,11 +16,16 @@ function find(looks: readonly (readonly KeyRequest[])[], spec: object = {}, secr
   const client = { keyRequests: async () => answers.shift() ?? [] };
   const witness: Witness = {
     binding: async () => ({ spec: { keyHeldBy: 'Pod', secrets, ...spec } }),
-    judge: async (_place, _binding, { pod }) =>
-      pod.name === 'thief' ? { reason: 'key_not_logged', says: 'the log does not name the key' } : undefined,
+    verify: async (_place, _binding, { pod }) =>
+      pod.name === 'thief'
+        ? { reason: 'key_not_logged', says: 'the log does not name the key' }
+        : { understandsPlans: false, isAnchored: false, trustsSigner: true, trustedKeepers: undefined, warnings: [] },
   };
   const context = { output, signal: new AbortController().signal } as never;
-  return { warnings, found: podToWriteTo(context, { client } as never, { ...place, secret }, witness) };
+  return {
+    warnings,
+    found: podToWriteTo(context, { client, identity: { id: 'W' } } as never, { ...place, secret }, witness),
+  };
 }
 
 describe('podToWriteTo()', () => {

@@ -103,7 +103,7 @@ function say(
  */
 export async function podToWriteTo(
   { output, signal }: Pick<Context, 'output' | 'signal'>,
-  { client }: Pick<Connected, 'client'>,
+  { client, identity }: Pick<Connected, 'client' | 'identity'>,
   { secret, ...place }: BindingPlace & { readonly secret: string },
   witness: Witness,
 ): Promise<Keyset | undefined> {
@@ -115,8 +115,8 @@ export async function podToWriteTo(
   for (;;) {
     const requests = await client.keyRequests(place, { signal });
     for (const request of requests.filter(({ once }) => once.includes(secret))) {
-      const refusal = await witness.judge(place, binding, request);
-      if (refusal === undefined) return request.keyset;
+      const refusal = await witness.verify(place, binding, request, identity.id);
+      if (!('reason' in refusal)) return request.keyset;
       output.warn(`Passes over the pod ${request.pod.name}: ${refusal.says}.`);
     }
     await sleep(lookMilliseconds, undefined, { signal });

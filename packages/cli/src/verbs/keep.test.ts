@@ -5,11 +5,10 @@ import { createInterface } from 'node:readline';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, jest, test } from '@jest/globals';
 import { createIdentity } from '@letterlock/client';
 import { KeptBinding, keptBinding, type KeptPod } from '@letterlock/client/testing/kept-binding';
-import { agentImageDigest, podOf } from '@letterlock/core/testing';
-import { agentStartupCommand } from '@letterlock/protocol';
+import { agentImageDigest } from '@letterlock/core/testing';
 import { writeKeyFile } from '../files/key-file.ts';
 import { installedDigests } from '../keeping/choose-witness.ts';
-import { FakeApiServer, replicaSet } from '@letterlock/keeper/testing';
+import { FakeApiServer } from '@letterlock/keeper/testing';
 import { fakeKubectl, soundCluster } from '../testing/fake-cluster.ts';
 import { makeHome, runCli, startCli, words, type Home } from '../testing/run-cli.ts';
 
@@ -42,16 +41,11 @@ afterEach(() => home[Symbol.dispose]());
 /** The cluster as kubectl shows it: the binding, and the pod with the agent that the service injects. */
 function showCluster(pod: KeptPod): void {
   const cluster = new FakeApiServer();
-  const shown = podOf({ metadata: { name: pod.name, uid: pod.uid, ownerReferences: [replicaSet] } });
-  const spec = shown['spec'] as { readonly initContainers: readonly object[] };
-  const startupProbe = { exec: { command: agentStartupCommand } };
-  const initContainers = spec.initContainers.map((each) => ({ ...each, startupProbe }));
-  const log = [{ msg: 'Enrolled', key: pod.identity.id }];
-  cluster.putPod({ metadata: { namespace, name: pod.name } }, { ...shown, spec: { ...spec, initContainers } }, log);
   const writers = { identities: [world.writer, keeper].map(({ id }) => ({ thumbprint: id, secrets: ['*'] })) };
   const keepers = [{ name: 'keeper', thumbprint: keeper.id }];
   const bindingSpec = { keyHeldBy: 'Pod', keepers, workload: { serviceAccountNames: ['orders'] }, writers };
   cluster.putBinding({ metadata: { namespace, name }, spec: bindingSpec } as never);
+  cluster.admitPod({ name: pod.name, uid: pod.uid, key: pod.identity.id, understandsPlans: false });
   cluster.putInstallation(agentImageDigest);
   cluster.writeKubectl(home.path('bin'));
 }

@@ -14,6 +14,7 @@ export { hasRestartRules } from './restart-rules.ts';
 export { isSameJson } from './same-json.ts';
 export { selectsPod, type PodSelection } from './selects-pod.ts';
 export {
+  chooseTrustedKeepers,
   derivedKeepersAnnotation,
   keepersAnnotation,
   type TrustedKeepers,

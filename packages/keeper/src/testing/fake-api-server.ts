@@ -1,20 +1,23 @@
-/** An API server for tests of keepers: objects and logs by their paths. As a port, as the program kubectl, and as a server that believes one token. @module */
+/** An in-memory API server for tests of keepers. It can act as a `ReadApi`, as `kubectl` and as an HTTPS server. @module */
 import { chmodSync, mkdirSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:https';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
-import { makePod } from '@letterlock/core/testing';
+import { readBinding, type Binding } from '@letterlock/core/binding';
+import { injectTemplate, type InjectTemplateOptions } from '@letterlock/core/injection';
+import { agentImageDigest, injectionSettings, makePod, storedPod } from '@letterlock/core/testing';
 import { certificatePem, createSelfSignedCertificate, generateSigningKey } from '@letterlock/crypto';
-import { agentContainerName } from '@letterlock/protocol';
+import { agentContainerName, agentKeyMessages, agentStartupCommand } from '@letterlock/protocol';
 import { KeeperError } from '../keeper-error.ts';
 import type { ReadApi } from '../read-api.ts';
+import { pinsFromConfiguration } from '../verification/pins.ts';
 
 const bindingsOf = (namespace: string): string =>
   `/apis/letterlock.dev/v1alpha1/namespaces/${namespace}/secretbindings`;
 const podsOf = (namespace: string): string => `/api/v1/namespaces/${namespace}/pods`;
 const logQuery = `/log?container=${agentContainerName}&tailLines=10000`;
 
-/** Of every fake cluster: it has made the pods that core's `podOf` gives, where they name it as their owner. */
+/** The owner reference of the ReplicaSet that every fake cluster has. Its template is core's `makePod()` by default. */
 export const replicaSet = {
   apiVersion: 'apps/v1',
   kind: 'ReplicaSet',
@@ -28,16 +31,111 @@ interface Named {
   readonly metadata: { readonly name: string; readonly namespace: string };
 }
 
+/** The settings of the fake cluster's webhook. */
+export const testSettings = { ...injectionSettings, startupCommand: agentStartupCommand };
+
+function configurationWith(digest: string): object {
+  const { trustDomain, image, directOrigin, agentTarget: target } = testSettings;
+  return { trustDomain, kubernetes: { agent: { image, digests: [digest], directOrigin, target } } };
+}
+
+/** The pins that match {@link testSettings}. */
+export const testPins = pinsFromConfiguration(configurationWith(agentImageDigest));
+
+/** A container, variable, mount or volume that a test may change in place. */
+export interface TestItem {
+  name: string;
+  [member: string]: unknown;
+}
+export interface TestContainer extends TestItem {
+  env?: TestItem[];
+  volumeMounts: TestItem[];
+  securityContext?: Record<string, unknown>;
+}
+
+/** A stored pod that a test may change in place and then pass to `updatePod`. */
+export interface TestPod {
+  metadata: TestItem & { annotations: Record<string, string>; labels?: Record<string, string> };
+  spec: {
+    initContainers: TestContainer[];
+    containers: TestContainer[];
+    volumes: TestItem[];
+    securityContext: Record<string, unknown>;
+    [member: string]: unknown;
+  };
+  status: {
+    initContainerStatuses: { name: string; containerID: string; imageID: string }[];
+    [member: string]: unknown;
+  };
+}
+
+export interface AdmitOptions extends Partial<InjectTemplateOptions> {
+  readonly name: string;
+  readonly uid: string;
+  /** The id of the key that the agent logs. */
+  readonly key: string;
+  /** Whether the agent logs that it understands plans. The default is true. */
+  readonly understandsPlans?: boolean;
+  /** The pod that reaches the webhook. The default is the ReplicaSet's template. */
+  readonly submitted?: object;
+}
+
 export class FakeApiServer {
   readonly texts = new Map([
     [replicaSetPath, JSON.stringify({ metadata: { uid: replicaSet.uid }, spec: { template: makePod() } })],
   ]);
   isDenying = false;
-  /** Paths that were read. */
+  /** The paths that were read. */
   readonly asked: string[] = [];
 
-  putBinding(binding: Named): void {
-    this.texts.set(`${bindingsOf(binding.metadata.namespace)}/${binding.metadata.name}`, JSON.stringify(binding));
+  readonly #bindings = new Map<string, Named>();
+  #template: object = makePod();
+
+  /** Stores a SecretBinding. It gets a uid, a generation and a secret `db` unless it has its own. */
+  putBinding(binding: Named & { readonly spec?: object }): void {
+    const { namespace, name } = binding.metadata;
+    const stored = {
+      metadata: { uid: `uid-of-${name}`, generation: 1, ...binding.metadata },
+      spec: { secrets: [{ name: 'db', keys: ['password'] }], ...binding.spec },
+    };
+    this.#bindings.set(`${namespace}/${name}`, stored);
+    this.texts.set(`${bindingsOf(namespace)}/${name}`, JSON.stringify(stored));
+    const items = [...this.#bindings.values()].filter(({ metadata }) => metadata.namespace === namespace);
+    this.texts.set(bindingsOf(namespace), JSON.stringify({ items }));
+  }
+
+  /** Replaces the template of the ReplicaSet. */
+  putTemplate(template: object): void {
+    this.#template = template;
+    this.texts.set(replicaSetPath, JSON.stringify({ metadata: { uid: replicaSet.uid }, spec: { template } }));
+  }
+
+  /** Creates a running pod of the ReplicaSet, with the real injection rules and the bindings stored so far. */
+  admitPod({ name, uid, key, understandsPlans = true, submitted, ...options }: AdmitOptions): TestPod {
+    const bindings = [...this.#bindings.values()]
+      .map(readBinding)
+      .filter((each): each is Binding => !('fault' in each));
+    const result = injectTemplate(submitted ?? this.#template, {
+      namespace: 'shop',
+      bindings,
+      settings: testSettings,
+      ...options,
+    });
+    if (!result.isInjected) throw new Error(result.message);
+    const stored = storedPod(result.pod);
+    const agent = { name: agentContainerName, containerID: `containerd://${uid}`, imageID: testSettings.image };
+    const pod = {
+      ...stored,
+      metadata: { ...stored.metadata, namespace: 'shop', name, uid, ownerReferences: [replicaSet] },
+      status: { phase: 'Pending', initContainerStatuses: [agent] },
+    };
+    this.putPod(pod, pod, [{ msg: agentKeyMessages.enrolled, key, ...(understandsPlans ? { plans: 1 } : {}) }]);
+    return JSON.parse(JSON.stringify(pod)) as TestPod;
+  }
+
+  /** Stores a changed pod, and keeps its log. */
+  updatePod(pod: TestPod): void {
+    this.texts.set(`${podsOf('shop')}/${pod.metadata.name}`, JSON.stringify(pod));
   }
 
   putPod({ metadata }: Named, pod: object, log: readonly object[] = []): void {
@@ -46,11 +144,11 @@ export class FakeApiServer {
     this.texts.set(`${path}${logQuery}`, log.map((line) => `${JSON.stringify(line)}\n`).join(''));
   }
 
-  /** What the chart has installed, for kubectl. */
+  /** Stores the objects of an installed chart, for kubectl. */
   putInstallation(agentDigest: string): void {
     const metadata = { name: 'letterlock-server', namespace: 'll' };
     const sets = { items: [{ metadata, spec: { template: { spec: { containers: [] } } } }] };
-    const data = { 'letterlock.yaml': `kubernetes: { agent: { digests: ["${agentDigest}"] } }` };
+    const data = { 'letterlock.yaml': JSON.stringify(configurationWith(agentDigest)) };
     this.texts.set('get statefulsets -A -l app.kubernetes.io/name=letterlock -o json', JSON.stringify(sets));
     this.texts.set('get configmap letterlock-server -n ll -o json', JSON.stringify({ metadata, data }));
   }
@@ -61,7 +159,7 @@ export class FakeApiServer {
     return this.texts.get(path);
   };
 
-  /** Puts a program `kubectl` into a folder that answers with what is known now. */
+  /** Writes a `kubectl` program into the folder. It returns the objects that are stored at this moment. */
   writeKubectl(folder: string): void {
     mkdirSync(folder, { recursive: true });
     const texts = JSON.stringify(Object.fromEntries(this.texts));
@@ -77,7 +175,10 @@ process.exitCode = text === undefined || ${this.isDenying} ? 1 : 0;
     chmodSync(join(folder, 'kubectl'), 0o755);
   }
 
-  /** Serves it on loopback. @param folder - gets the token and the authority, as a pod has them. @returns the variables of a pod */
+  /**
+   * Serves the objects on loopback, and returns the variables that a pod would have.
+   * @param folder - Receives the ServiceAccount's token and the CA certificate.
+   */
   async serve(folder: string): Promise<{ readonly environment: Record<string, string>; readonly close: () => void }> {
     const key = generateSigningKey('P-256');
     const nowSeconds = Math.floor(Date.now() / 1000);

@@ -1,64 +1,124 @@
 /**
- * What Kubernetes itself, clouds and policies add to every container, by names and by the values with which nothing gets out: a library that is told to send the
- * content of a file to an address would send a secret as well.
+ * The variables and mounts that Kubernetes, cloud providers and policies add to an application's containers.
+ *
+ * A keeper cannot tell which webhook added something, so a compromised service can add everything listed here. Each
+ * entry therefore restricts the value too: a library that sends a token file to an address would also send a secret.
  * @mutated
  * @module
  */
-import { looseOf, type Loose } from './check-agent.ts';
+import { listOf, looseOf, objectAt, type Loose } from './json.ts';
 
-/** But for the content of another variable. */
-const anything = /^(?!.*\$\()/s;
-/** Of an added variable its value, or the field of the pod that it shows. */
-const variables: Readonly<Record<string, RegExp>> = {
-  JOB_COMPLETION_INDEX: /^metadata\.(?:annotations|labels)\['batch\.kubernetes\.io\/job-completion-index'\]$/,
-  // https://github.com/aws/amazon-eks-pod-identity-webhook pkg/handler/handler.go
-  AWS_DEFAULT_REGION: /^[a-z0-9-]+$/,
-  AWS_REGION: /^[a-z0-9-]+$/,
-  AWS_STS_REGIONAL_ENDPOINTS: /^(?:legacy|regional)$/,
-  AWS_ROLE_ARN: /^arn:[\w+=,.@:/-]+$/,
-  AWS_WEB_IDENTITY_TOKEN_FILE: /^\/var\/run\/secrets\/eks\.amazonaws\.com\/serviceaccount\/token$/,
-  AWS_CONTAINER_CREDENTIALS_FULL_URI: /^http:\/\/(?:169\.254\.170\.23|\[fd00:ec2::23\])\/v1\/credentials$/,
-  AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE: /^\/var\/run\/secrets\/pods\.eks\.amazonaws\.com\/serviceaccount\/[a-z-]+$/,
-  // https://github.com/Azure/azure-workload-identity pkg/webhook/consts.go
-  AZURE_CLIENT_ID: /^[0-9a-f-]+$/,
-  AZURE_TENANT_ID: /^[0-9a-f-]+$/,
-  AZURE_AUTHORITY_HOST:
-    /^https:\/\/login\.(?:microsoftonline\.(?:com|us)|partner\.microsoftonline\.cn|chinacloudapi\.cn)\/$/,
-  AZURE_FEDERATED_TOKEN_FILE: /^\/var\/run\/secrets\/azure\/tokens\/azure-identity-token$/,
-  // https://github.com/DataDog/datadog-agent pkg/clusteragent/admission/mutate/config/mutator.go
-  DD_AGENT_HOST: /^status\.hostIP$/,
-  DD_DOGSTATSD_URL: /^unix:\/\/\/var\/run\/datadog\/[a-z.]+$/,
-  DD_ENTITY_ID: anything,
-  DD_EXTERNAL_ENV: /^it-(?:true|false),cn-[a-z0-9-]+,pu-\$\(DD_INTERNAL_POD_UID\)$/,
-  DD_INTERNAL_POD_UID: /^metadata\.uid$/,
-  DD_TRACE_AGENT_URL: /^unix:\/\/\/var\/run\/datadog\/[a-z.]+$/,
-  // What goes through these is encrypted for its receiver. HTTP_PROXY would see what is not.
-  HTTPS_PROXY: anything,
-  https_proxy: anything,
-  NO_PROXY: anything,
-  no_proxy: anything,
-};
+const labelValue = /^[\w.-]{0,63}$/;
+const guid = /^[0-9a-f-]*$/i;
+const awsRegion = /^[a-z0-9-]+$/;
+const datadogSocket = /^unix:\/\/\/var\/run\/datadog\/(?:apm\/|dsd\/)?[a-z][a-z.]*$/;
+const proxyUrl = /^[\w.:/@%[\]-]*$/;
+const hostList = /^[\w.:/*[\]-]*(?:, ?[\w.:/*[\]-]*)*$/;
 
-const datadogFolder = '/var/run/datadog';
+/**
+ * The literal values that an added variable may have. No pattern admits a shell's syntax or an arbitrary `$(NAME)`,
+ * because the kubelet expands variables into each other and into the container's command.
+ */
+const literalVariables: ReadonlyMap<string, RegExp> = new Map(
+  Object.entries({
+    // https://github.com/aws/amazon-eks-pod-identity-webhook, pkg/handler/handler.go
+    AWS_DEFAULT_REGION: awsRegion,
+    AWS_REGION: awsRegion,
+    AWS_STS_REGIONAL_ENDPOINTS: /^(?:legacy|regional)$/,
+    AWS_ROLE_ARN: /^arn:[\w+=,.@:/-]+$/,
+    AWS_WEB_IDENTITY_TOKEN_FILE: /^\/var\/run\/secrets\/eks\.amazonaws\.com\/serviceaccount\/token$/,
+    AWS_CONTAINER_CREDENTIALS_FULL_URI: /^http:\/\/(?:169\.254\.170\.23|\[fd00:ec2::23\])\/v1\/credentials$/,
+    AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE: /^\/var\/run\/secrets\/pods\.eks\.amazonaws\.com\/serviceaccount\/[a-z-]+$/,
+    // https://github.com/Azure/azure-workload-identity, pkg/webhook. Version 1.6 moved the token from `tokens` to `wi`,
+    // and version 1.6.1 added a folder that is named after a hash of the pod's name.
+    AZURE_CLIENT_ID: guid,
+    AZURE_TENANT_ID: guid,
+    AZURE_AUTHORITY_HOST:
+      /^https:\/\/login\.(?:microsoftonline\.(?:com|de|us)|partner\.microsoftonline\.cn|chinacloudapi\.cn)\/$/,
+    AZURE_FEDERATED_TOKEN_FILE:
+      /^\/var\/run\/secrets\/azure\/(?:tokens|wi(?:\/[0-9a-f-]+)?\/token)\/azure-identity-token$/,
+    // https://github.com/DataDog/datadog-agent, pkg/clusteragent/admission/mutate/tagsfromlabels/mutator.go
+    DD_ENV: labelValue,
+    DD_SERVICE: labelValue,
+    DD_VERSION: labelValue,
+    // The same repository, mutate/config/mutator.go. The host receives traces and can configure the tracer, so it must
+    // be a Service with "datadog" in its name or namespace. Letterlock's service is not permitted to create Services.
+    DD_AGENT_HOST: /^(?=.*datadog)[a-z0-9-]+\.[a-z0-9-]+\.svc\.cluster\.local$/,
+    DD_DOGSTATSD_URL: datadogSocket,
+    DD_TRACE_AGENT_URL: datadogSocket,
+    DD_ENTITY_ID: /^[\w.,-]*$/,
+    DD_EXTERNAL_ENV: /^it-(?:true|false),cn-[a-z0-9-]+,pu-\$\(DD_INTERNAL_POD_UID\)$/,
+    // An HTTPS proxy sees only encrypted traffic. HTTP_PROXY is not listed, because that proxy would see plaintext.
+    HTTPS_PROXY: proxyUrl,
+    https_proxy: proxyUrl,
+    NO_PROXY: hostList,
+    no_proxy: hostList,
+  }),
+);
+
+/** The fields of the pod that an added variable may refer to. */
+const fieldVariables: ReadonlyMap<string, RegExp> = new Map(
+  Object.entries({
+    // Kubernetes, pkg/controller/job/indexed_job_utils.go
+    JOB_COMPLETION_INDEX: /^metadata\.(?:annotations|labels)\['batch\.kubernetes\.io\/job-completion-index'\]$/,
+    DD_AGENT_HOST: /^status\.hostIP$/,
+    DD_ENTITY_ID: /^metadata\.uid$/,
+    DD_INTERNAL_POD_UID: /^metadata\.uid$/,
+  }),
+);
+
 const tokenFolder =
-  /^\/var\/run\/secrets\/(?:kubernetes\.io\/serviceaccount|(?:pods\.)?eks\.amazonaws\.com\/serviceaccount|azure\/tokens)$/;
+  /^\/var\/run\/secrets\/(?:(?:kubernetes\.io|(?:pods\.)?eks\.amazonaws\.com)\/serviceaccount|azure\/(?:tokens|wi(?:\/[0-9a-f-]+)?))$/;
+/** The ConfigMaps that Kubernetes and OpenShift project beside a ServiceAccount's token. */
+const clusterCaConfigMaps: ReadonlySet<unknown> = new Set(['kube-root-ca.crt', 'openshift-service-ca.crt']);
+/** The folder of Datadog's sockets, one of its two subfolders, or a single socket. */
+const datadogPath = /^\/var\/run\/datadog(?:\/(?:apm|dsd)(?:\.socket)?)?$/;
+const datadogCsiDriver = 'k8s.csi.datadoghq.com';
+const plainMountMembers: ReadonlySet<string> = new Set(['name', 'mountPath', 'readOnly']);
 
-export function isVariableOfOthers({ name, value, valueFrom }: Loose): boolean {
-  const text = value ?? looseOf(looseOf(valueFrom)['fieldRef'])['fieldPath'];
-  const key = String(name);
-  return typeof text === 'string' && Object.hasOwn(variables, key) && variables[key]!.test(text);
+/** Returns whether a container may have this variable although its template does not. */
+export function isToleratedVariable({ name, value = '', valueFrom }: Loose): boolean {
+  const [patterns, text] =
+    valueFrom === undefined
+      ? [literalVariables, value]
+      : [fieldVariables, objectAt(valueFrom, 'fieldRef')['fieldPath']];
+  return typeof text === 'string' && patterns.get(String(name))?.test(text) === true;
 }
 
-/** A folder in which programs look for a token, for the socket of a monitor, or for nothing that was there before. */
-export function isMountOfOthers({ mountPath }: Loose, volume: Loose): boolean {
-  if (mountPath === '/tmp') return volume['emptyDir'] !== undefined;
-  return mountPath === datadogFolder
-    ? isSocketOfDatadog(volume)
-    : tokenFolder.test(String(mountPath)) && isToken(volume);
+/**
+ * Returns whether a container may have this mount although its template does not.
+ * @param volume - The mounted volume, which must not be one of the template's own.
+ */
+export function isToleratedMount(mount: Loose, volume: Loose): boolean {
+  // The kubelet quotes an invalid subPathExpr in the pod's status, after it has expanded the variables in it.
+  if (!Object.keys(mount).every((name) => plainMountMembers.has(name))) return false;
+  const path = String(mount['mountPath']);
+  if (path === '/tmp') return volume['emptyDir'] !== undefined;
+  if (datadogPath.test(path)) return isDatadogSocketMount(mount, volume);
+  return tokenFolder.test(path) && isTokenVolume(volume);
 }
 
-/** Whether any number of containers may have it without sharing anything. */
-export const isForEverybody = (volume: Loose): boolean => isToken(volume) || isSocketOfDatadog(volume);
+/** Returns whether several containers can have this mount without being able to pass data through it. */
+export function isSafeToShare(mount: Loose, volume: Loose): boolean {
+  return volume['projected'] !== undefined || isDatadogSocketMount(mount, volume);
+}
 
-const isToken = (volume: Loose): boolean => volume['projected'] !== undefined;
-const isSocketOfDatadog = (volume: Loose): boolean => looseOf(volume['hostPath'])['path'] === datadogFolder;
+/** Any other source could replace the CA certificate that the application uses to verify the API server. */
+function isTokenVolume({ projected }: Loose): boolean {
+  const isNamespace = (item: Loose): boolean => objectAt(item, 'fieldRef')['fieldPath'] === 'metadata.namespace';
+  const isKnownSource = ({ serviceAccountToken, clusterTrustBundle, configMap, downwardAPI }: Loose): boolean =>
+    serviceAccountToken !== undefined ||
+    clusterTrustBundle !== undefined ||
+    clusterCaConfigMaps.has(looseOf(configMap)['name']) ||
+    (downwardAPI !== undefined && listOf(looseOf(downwardAPI)['items']).every(isNamespace));
+  return projected !== undefined && listOf(looseOf(projected)['sources']).every(isKnownSource);
+}
+
+/** A writable mount would let a container replace the socket with its own. */
+function isDatadogSocketMount({ readOnly }: Loose, volume: Loose): boolean {
+  const isHostPath = datadogPath.test(String(objectAt(volume, 'hostPath')['path']));
+  const isCsi =
+    objectAt(volume, 'csi')['driver'] === datadogCsiDriver &&
+    /^(?:APM|DSD)Socket(?:Directory)?$/.test(String(objectAt(volume, 'csi', 'volumeAttributes')['type']));
+  return readOnly === true && (isHostPath || isCsi);
+}

@@ -1,137 +1,267 @@
-/** The cluster as a keeper's witness: what a binding demands, and whose key a request is for. @module */
+/**
+ * Verifies a key request against the Kubernetes API server. The service names the pod and its key; the keeper trusts
+ * neither until the cluster confirms them.
+ * @mutated
+ * @module
+ */
 import type { BindingPlace, KeyRequest } from '@letterlock/client';
-import { agentContainerName, kubernetesGroup } from '@letterlock/protocol';
+import { readBinding, type Binding } from '@letterlock/core/binding';
+import type { UnanchoredReason } from '@letterlock/core/injection';
+import { agentContainerName, kubernetesGroup, podBindingsLimit } from '@letterlock/protocol';
 import { KeeperError } from '../keeper-error.ts';
 import type { ReadApi } from '../read-api.ts';
-import { listOf, looseOf, type Loose } from './check-agent.ts';
-import { changeOfPod } from './compare-pod.ts';
-import { agentOf, isKeyLogged, judgePod, type Refusal } from './judge-pod.ts';
+import { findKeyAnnouncement, type KeyAnnouncement } from './agent-log.ts';
+import { checkInjection, type MatchingInjection } from './check-injection.ts';
+import { findTemplate } from './find-template.ts';
+import { listOf, parseObject, type Loose } from './json.ts';
+import { checkAgentImage, checkPodState, hasUnpinnedTag, readAgentStatus } from './judge-pod.ts';
+import { withFormerSettings, type InjectionPins } from './pins.ts';
+import { readClaimedBindings } from './recompute-injection.ts';
+import type { Refusal } from './refusal.ts';
 
-/** Whom a keeper believes about pods. */
+/** A pod that matches its template, and whose agent holds the requested key. */
+export interface VerifiedPod {
+  /** Whether the agent acts only on signed delivery plans. Agents of older releases do not. */
+  readonly understandsPlans: boolean;
+  /** Whether the pod has a list of trusted keepers. */
+  readonly isAnchored: boolean;
+  /** False if the pod has a list that does not contain the signer. Its agent would reject what the signer sends. */
+  readonly trustsSigner: boolean;
+  readonly trustedKeepers: readonly string[] | undefined;
+  /** Sentences for the operator about the protections that this pod lacks. */
+  readonly warnings: readonly string[];
+}
+
+/** The source that a keeper or a writer trusts for facts about bindings and pods. */
 export interface Witness {
-  /** The SecretBinding as it is now; undefined where there is none. @throws KeeperError */
+  /**
+   * Returns the current SecretBinding, or undefined if it does not exist.
+   * @throws KeeperError if the cluster cannot be read.
+   */
   binding(place: BindingPlace): Promise<Loose | undefined>;
-  /** Why the pod gets nothing; undefined if the key is its agent's. @throws KeeperError */
-  judge(place: BindingPlace, binding: Loose, request: KeyRequest): Promise<Refusal | undefined>;
+  /**
+   * Verifies that the request's key belongs to the agent of a genuine pod of the binding.
+   * @param signerId - The id of the keeper or writer that will sign for the pod.
+   * @throws KeeperError if the cluster cannot be read.
+   */
+  verify(place: BindingPlace, binding: Loose, request: KeyRequest, signerId: string): Promise<VerifiedPod | Refusal>;
 }
 
 export interface ClusterWitnessOptions {
   readonly read: ReadApi;
-  /** Digests of the agent's image that are believed now; asked again when a pod has another one. */
-  readonly images: () => Promise<readonly string[]>;
-  /** Pods are not compared with the template that they were made from. Default: they are. */
+  /** Returns the current pins. It is called again when an agent does not match the cached ones. */
+  readonly pins: () => Promise<InjectionPins>;
+  /** Verifies only what Letterlock added, so that pods without a template can be served. The default is false. */
   readonly withoutTemplate?: boolean | undefined;
 }
 
-/** Agents whose log has named their key: new versions ask for the same pods again. */
-const mostKept = 10_000;
-/** An agent says its key as it starts, and again each hour; at its most talkative it writes less in that time. */
+/** The bindings of a namespace, as far as the keeper may read them. */
+interface ReadableBindings {
+  readonly objects: readonly Loose[];
+  readonly isComplete: boolean;
+}
+
+/** Every new version of a secret asks for the same pods again, so their log lines are cached. */
+const maxCachedAnnouncements = 10_000;
+/** An agent logs its key at startup and every hour, and writes fewer lines than this in an hour. */
 const logLines = 10_000;
+const maxRefusalLength = 500;
+const bindingName = /^[a-z0-9](?:[a-z0-9.-]{0,251}[a-z0-9])?$/;
+
+const unanchoredCauses: Readonly<Record<UnanchoredReason, string>> = {
+  writer_pod: 'it is a writer pod without the annotation letterlock.dev/keepers',
+  no_binding: 'no binding selects it',
+  key_held_by_service: 'it also receives secrets whose key the service holds',
+  writers_not_listed: 'one of its bindings has no keepers and lets ServiceAccounts write',
+  too_many_keys: 'its bindings name more keys than a pod can trust',
+};
 
 export class ClusterWitness implements Witness {
-  readonly #o: ClusterWitnessOptions;
-  readonly #logged = new Set<string>();
-  #images: readonly string[] = [];
+  readonly #options: ClusterWitnessOptions;
+  readonly #announcements = new Map<string, KeyAnnouncement>();
+  /** The list requests in flight, by namespace. Pods that start together share one. */
+  readonly #listings = new Map<string, Promise<Loose | undefined>>();
+  #pins: InjectionPins | undefined;
 
   constructor(options: ClusterWitnessOptions) {
-    this.#o = options;
+    this.#options = options;
   }
 
   binding({ namespace, binding }: BindingPlace): Promise<Loose | undefined> {
-    return this.#object(`/apis/${kubernetesGroup}/v1alpha1/namespaces/${namespace}/secretbindings/${binding}`);
+    return this.#readObject(`${bindingsPath(namespace)}/${binding}`);
   }
 
-  async judge({ namespace }: BindingPlace, binding: Loose, request: KeyRequest): Promise<Refusal | undefined> {
-    const path = `/api/v1/namespaces/${namespace}/pods/${encodeURIComponent(request.pod.name)}`;
-    const pod = await this.#object(path);
-    const facts = { request, binding, pod };
-    const refusal = judgePod({ ...facts, images: this.#images });
-    if (refusal?.reason === 'agent_image') {
-      this.#images = await this.#o.images();
-      const again = judgePod({ ...facts, images: this.#images });
-      if (again !== undefined) return again;
-    } else if (refusal !== undefined) return refusal;
-    const change = this.#o.withoutTemplate === true ? undefined : await this.#compare(namespace, binding, pod!);
-    if (change !== undefined) return change;
-    const proven = `${request.pod.uid} ${agentOf(pod!).container} ${request.keyset.id}`;
-    if (this.#logged.has(proven)) return undefined;
-    const log = await this.#o.read(`${path}/log?container=${agentContainerName}&tailLines=${logLines}`);
-    if (!isKeyLogged(log ?? '', request.keyset.id)) {
-      return { reason: 'key_not_logged', says: 'the log of its agent does not name the key' };
+  async verify(
+    place: BindingPlace,
+    binding: Loose,
+    request: KeyRequest,
+    signerId: string,
+  ): Promise<VerifiedPod | Refusal> {
+    const result = await this.#verify(place, binding, request, signerId);
+    if (!('reason' in result)) return result;
+    // The text can contain names that a compromised webhook chose, and it goes to a terminal or a log.
+    return { reason: result.reason, says: result.says.replaceAll(/[^ -~]/g, '?').slice(0, maxRefusalLength) };
+  }
+
+  async #verify(
+    { namespace }: BindingPlace,
+    bindingObject: Loose,
+    request: KeyRequest,
+    signerId: string,
+  ): Promise<VerifiedPod | Refusal> {
+    const [binding] = parseBindings([bindingObject]);
+    if (binding === undefined)
+      return { reason: 'pod_not_selected', says: 'the binding is invalid or is being deleted' };
+    const podPath = `/api/v1/namespaces/${namespace}/pods/${encodeURIComponent(request.pod.name)}`;
+    const pod = await this.#readObject(podPath);
+    if (pod === undefined) return { reason: 'pod_gone', says: 'the pod does not exist' };
+    const refusal = checkPodState(pod, request.pod.uid, binding);
+    if (refusal !== undefined) return refusal;
+
+    const [found, readable] = await Promise.all([
+      this.#findTemplate(namespace, pod),
+      this.#readBindings(namespace, pod),
+    ]);
+    if ('reason' in found) return found;
+    const otherBindings = parseBindings(readable.objects).filter(({ name }) => name !== binding.name);
+    const [injection, pins] = await this.#checkWithPins(
+      (current) =>
+        checkAgentImage(pod, current) ?? checkInjection({ pod, ...found, binding, otherBindings, pins: current }),
+    );
+    const known = [binding, ...otherBindings].map(({ name }) => name);
+    const hasHiddenBindings = !readable.isComplete && readClaimedBindings(pod).some((name) => !known.includes(name));
+    if ('reason' in injection) return hasHiddenBindings ? withPermissionHint(injection) : injection;
+
+    const announcement = await this.#findAnnouncement(podPath, pod, request);
+    if (announcement === undefined) return { reason: 'key_not_logged', says: "the agent's log does not name the key" };
+    const { podKeepers, ruleKeepers } = injection;
+    // Only an older agent may lack the derived list. Otherwise the webhook could simply leave the list out.
+    if (announcement.understandsPlans && podKeepers === undefined && ruleKeepers.source === 'bindings') {
+      const says = 'the pod lacks the list of keepers that its bindings give it; recreate the pod';
+      return hasHiddenBindings
+        ? withPermissionHint({ reason: 'agent_changed', says })
+        : { reason: 'agent_changed', says };
     }
-    this.#logged.add(proven);
-    const [oldest] = this.#logged;
-    if (this.#logged.size > mostKept) this.#logged.delete(oldest!);
-    return undefined;
+    return {
+      ...announcement,
+      isAnchored: podKeepers !== undefined,
+      trustsSigner: podKeepers?.includes(signerId) ?? true,
+      trustedKeepers: podKeepers,
+      warnings: listWarnings(injection, announcement, hasUnpinnedTag(pod, pins)),
+    };
   }
 
-  async #compare(namespace: string, binding: Loose, pod: Loose): Promise<Refusal | undefined> {
+  /** Runs a check with the cached pins, and again with fresh ones if the chart may have been upgraded since. */
+  async #checkWithPins(
+    check: (pins: InjectionPins) => MatchingInjection | Refusal,
+  ): Promise<readonly [MatchingInjection | Refusal, InjectionPins]> {
+    if (this.#pins !== undefined) {
+      const result = check(this.#pins);
+      if (!('reason' in result) || !result.reason.startsWith('agent_')) return [result, this.#pins];
+    }
+    const fresh = await this.#options.pins();
+    this.#pins = this.#pins === undefined ? fresh : withFormerSettings(fresh, this.#pins);
+    return [check(this.#pins), this.#pins];
+  }
+
+  async #findTemplate(namespace: string, pod: Loose): Promise<{ readonly template: Loose | undefined } | Refusal> {
+    if (this.#options.withoutTemplate === true) return { template: undefined };
     try {
-      const template = await findTemplate((path) => this.#object(path), namespace, pod);
-      if (template === undefined) {
-        const says =
-          'no Deployment, StatefulSet, DaemonSet or Job has made it, with whose template it could be compared';
-        return { reason: 'template_unknown', says };
-      }
-      const change = changeOfPod({ pod, template, binding });
-      return change === undefined ? undefined : { reason: 'pod_changed', says: `it is not as its template: ${change}` };
+      return await findTemplate((path) => this.#readObject(path), namespace, pod);
     } catch (error) {
-      if (!(error instanceof KeeperError) || error.kind !== 'denied') throw error;
-      // Of other pods it may read the template.
+      if (!isDenied(error)) throw error;
+      // The keeper may still be permitted to read the templates of other pods.
       return { reason: 'template_unknown', says: [error.message, error.next].filter(Boolean).join(': ') };
     }
   }
 
-  async #object(path: string): Promise<Loose | undefined> {
-    const text = await this.#o.read(path);
-    // Revisions are kept as they were written, by some releases with null for what is absent.
-    return text === undefined ? undefined : looseOf(JSON.parse(text, (_, value: unknown) => value ?? undefined));
+  /**
+   * Lists the namespace's bindings. The Role of an older release only permits reading the keeper's own bindings by name.
+   * The others then count as absent, which can only make the keeper demand more of a pod.
+   */
+  async #readBindings(namespace: string, pod: Loose): Promise<ReadableBindings> {
+    const path = bindingsPath(namespace);
+    const listing =
+      this.#listings.get(namespace) ?? this.#readUnlessDenied(path).finally(() => this.#listings.delete(namespace));
+    this.#listings.set(namespace, listing);
+    const list = await listing;
+    if (list !== undefined) return { objects: listOf(list['items']), isComplete: true };
+    const names = readClaimedBindings(pod).filter((name) => bindingName.test(name));
+    const objects = await Promise.all(
+      names.slice(0, podBindingsLimit).map((name) => this.#readUnlessDenied(`${path}/${name}`)),
+    );
+    return { objects: objects.filter((object) => object !== undefined), isComplete: false };
+  }
+
+  async #findAnnouncement(podPath: string, pod: Loose, request: KeyRequest): Promise<KeyAnnouncement | undefined> {
+    // A restarted agent has a new container and a new key.
+    const cacheKey = `${request.pod.uid} ${String(readAgentStatus(pod)['containerID'])} ${request.keyset.id}`;
+    const cached = this.#announcements.get(cacheKey);
+    if (cached !== undefined) return cached;
+    const log = await this.#options.read(`${podPath}/log?container=${agentContainerName}&tailLines=${logLines}`);
+    const announcement = findKeyAnnouncement(log ?? '', request.keyset.id);
+    if (announcement === undefined) return undefined;
+    this.#announcements.set(cacheKey, announcement);
+    const [oldest] = this.#announcements.keys();
+    if (this.#announcements.size > maxCachedAnnouncements) this.#announcements.delete(oldest!);
+    return announcement;
+  }
+
+  async #readUnlessDenied(path: string): Promise<Loose | undefined> {
+    try {
+      return await this.#readObject(path);
+    } catch (error) {
+      if (isDenied(error)) return undefined;
+      throw error;
+    }
+  }
+
+  async #readObject(path: string): Promise<Loose | undefined> {
+    const text = await this.#options.read(path);
+    return text === undefined ? undefined : parseObject(text);
   }
 }
 
-/**
- * By API version and kind of the pod's controller: API and object. StatefulSets and DaemonSets have pods of former templates too, and keep each template as a revision,
- * which a label of the pod names.
- * @source https://github.com/kubernetes/kubernetes pkg/controller/statefulset/stateful_set_utils.go, pkg/controller/daemon/update.go
- */
-const places: Readonly<Record<string, (name: string, revision: string) => readonly [api: string, object: string]>> = {
-  'v1 ReplicationController': (name) => ['api/v1', `replicationcontrollers/${name}`],
-  'apps/v1 ReplicaSet': (name) => ['apis/apps/v1', `replicasets/${name}`],
-  'apps/v1 StatefulSet': (_, revision) => ['apis/apps/v1', `controllerrevisions/${revision}`],
-  'apps/v1 DaemonSet': (name, revision) => ['apis/apps/v1', `controllerrevisions/${name}-${revision}`],
-  'batch/v1 Job': (name) => ['apis/batch/v1', `jobs/${name}`],
-};
-/** What a keeper must be allowed to read for this. */
-export const templateRights = {
-  apiGroups: ['', 'apps', 'batch'],
-  resources: ['replicationcontrollers', 'replicasets', 'controllerrevisions', 'jobs'],
-  verbs: ['get'],
-} as const;
-
-/** An owner's name is any text, and must not lead to another object. */
-const plainObject = /^[a-z]+\/[a-z0-9](?:[a-z0-9.-]*[a-z0-9])?$/;
-
-/** The template that a pod was made from, in an object that the service may not write. @param read - gives an object by its path. @returns undefined where no controller of a known kind has made the pod, or it is gone */
-async function findTemplate(
-  read: (path: string) => Promise<Loose | undefined>,
-  namespace: string,
-  pod: Loose,
-): Promise<Loose | undefined> {
-  const controller = controllerOf(pod);
-  const kind = `${String(controller['apiVersion'])} ${String(controller['kind'])}`;
-  if (!Object.hasOwn(places, kind)) return undefined;
-  const revision = looseOf(looseOf(pod['metadata'])['labels'])['controller-revision-hash'];
-  const [api, object] = places[kind]!(String(controller['name']), String(revision));
-  if (!plainObject.test(object)) return undefined;
-  const found = (await read(`/${api}/namespaces/${namespace}/${object}`)) ?? {};
-  const isRevision = object.startsWith('controllerrevisions/');
-  const { uid } = isRevision ? controllerOf(found) : looseOf(found['metadata']);
-  // Another one can have the name since.
-  if (uid === undefined || uid !== controller['uid']) return undefined;
-  return looseOf(looseOf((isRevision ? looseOf(found['data']) : found)['spec'])['template']);
+function bindingsPath(namespace: string): string {
+  return `/apis/${kubernetesGroup}/v1alpha1/namespaces/${namespace}/secretbindings`;
 }
 
-function controllerOf(object: Loose): Loose {
-  const owners = listOf(looseOf(object['metadata'])['ownerReferences']);
-  return owners.find(({ controller }) => controller === true) ?? {};
+/** Parses bindings, and drops those that the webhook ignores too. */
+function parseBindings(objects: readonly Loose[]): readonly Binding[] {
+  return objects.map(readBinding).filter((each): each is Binding => !('fault' in each) && !each.isTerminating);
+}
+
+function isDenied(error: unknown): error is KeeperError {
+  return error instanceof KeeperError && error.kind === 'denied';
+}
+
+function withPermissionHint({ reason, says }: Refusal): Refusal {
+  const hint = 'the pod also names a binding that this keeper may not read, so permit it to list SecretBindings';
+  return { reason, says: `${says} (${hint}, as "letterlock keeper manifest" does)` };
+}
+
+function listWarnings(
+  { podKeepers, ruleKeepers }: MatchingInjection,
+  { understandsPlans }: KeyAnnouncement,
+  isTagUnpinned: boolean,
+): readonly string[] {
+  const warnings: string[] = [];
+  if (!understandsPlans) {
+    warnings.push(
+      "The pod's agent is from an older release and takes its delivery instructions from the service. Upgrade the agent.",
+    );
+  }
+  if (podKeepers === undefined && ruleKeepers.source === 'none') {
+    warnings.push(
+      `The pod has no list of trusted keepers, because ${unanchoredCauses[ruleKeepers.reason]}. ` +
+        'A compromised service can write its own files into the pod.',
+    );
+  }
+  if (isTagUnpinned) {
+    warnings.push(
+      "The pod names its agent's image by a tag, which this keeper cannot verify. " +
+        'Set agent.image.digest in the chart, or generate the manifest again with "letterlock keeper manifest".',
+    );
+  }
+  return warnings;
 }

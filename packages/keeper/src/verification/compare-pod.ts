@@ -1,132 +1,192 @@
 /**
- * Whether a pod is as its template says, as far as secrets could get out by it: the containers of the template are as written there, and what others have added does
- * not reach the files or the memory of those.
+ * Compares a pod with the pod that the injection rules produce from its template, except for the agent's container.
+ * The template's containers must be unchanged, and added containers must not reach their files or memory.
  * @mutated
  * @module
  */
 import { isDeepStrictEqual } from 'node:util';
-import { agentContainerName, agentVolumes, isSelected, type LabelSelector } from '@letterlock/protocol';
-import { isForEverybody } from './added-by-others.ts';
-import { listOf, looseOf, type Loose } from './check-agent.ts';
-import { changeOfContainer } from './compare-container.ts';
+import { agentContainerName, agentVolumes } from '@letterlock/protocol';
+import { isSafeToShare } from './added-by-others.ts';
+import { findContainerChange, type PodPair } from './compare-container.ts';
+import { findMetadataChange } from './compare-metadata.ts';
+import { findPodSecurityChange } from './compare-security.ts';
+import { indexByName, listChangedMembers, listOf, looseOf, objectAt, type Loose } from './json.ts';
 
-/** Who the pod is, and where its application finds others: it could be made to send them a password. */
-const members: Readonly<Record<string, (spec: Loose) => unknown>> = {
-  serviceAccountName: ({ serviceAccountName = 'default' }) => serviceAccountName,
-  hostAliases: ({ hostAliases }) => hostAliases,
-  dnsPolicy: ({ dnsPolicy }) => dnsPolicy,
-  dnsConfig: ({ dnsConfig }) => [looseOf(dnsConfig)['nameservers'], looseOf(dnsConfig)['searches']],
-};
-/** Labels that a controller gives to each of its pods. */
-const ownLabels = [
-  'apps.kubernetes.io/pod-index',
-  'batch.kubernetes.io/job-completion-index',
-  'statefulset.kubernetes.io/pod-name',
-];
-/** Volumes that have nothing of the node, and nothing that outlives the pod. */
-const kindsOfVolumes = ['configMap', 'csi', 'downwardAPI', 'emptyDir', 'image', 'secret'];
-/** What a mesh needs to redirect the pod's traffic, and "kubectl debug" for processes of its own container. */
-const harmlessCapabilities: readonly unknown[] = ['NET_ADMIN', 'NET_BIND_SERVICE', 'NET_RAW', 'SYS_PTRACE'];
+const containerGroups = ['initContainers', 'containers'] as const;
 
-/** The container and what of it differs, in words without a value; undefined for nothing. */
-export function changeOfPod({
-  pod,
-  template,
-  binding,
-}: Readonly<Record<'pod' | 'template' | 'binding', Loose>>): string | undefined {
-  const [spec, written] = [looseOf(pod['spec']), looseOf(template['spec'])];
-  const { workload, delivery } = looseOf(binding['spec']);
-  const member = Object.keys(members).find((name) => !isDeepStrictEqual(members[name]!(spec), members[name]!(written)));
-  if (member !== undefined) return member;
-  const { podSelector } = looseOf(workload);
-  if (!isSelected(podSelector as LabelSelector | undefined, labelsOf(pod, template))) return 'labels';
+/** Members of the spec that schedulers and admission plugins set, and that do not affect where a secret can go. */
+const freeMembers: ReadonlySet<string> = new Set([
+  'activeDeadlineSeconds',
+  'affinity',
+  'automountServiceAccountToken',
+  'imagePullSecrets',
+  'nodeName',
+  'nodeSelector',
+  'os',
+  'overhead',
+  'preemptionPolicy',
+  'priority',
+  'priorityClassName',
+  'readinessGates',
+  'resources',
+  'runtimeClassName',
+  'schedulerName',
+  'schedulingGates',
+  'schedulingGroup',
+  // The API server overwrites this deprecated alias with serviceAccountName.
+  'serviceAccount',
+  'terminationGracePeriodSeconds',
+  'tolerations',
+  'topologySpreadConstraints',
+  'workloadRef',
+]);
+/** Members of the spec that have their own comparison below. */
+const structuredMembers: ReadonlySet<string> = new Set([
+  ...containerGroups,
+  'ephemeralContainers',
+  'securityContext',
+  'volumes',
+]);
 
-  const containers = containersOf(spec);
-  // What others are to fill in is theirs: https://istio.io/latest/docs/setup/additional-setup/sidecar-injection/#customizing-injection
-  const own = byName(containersOf(written).filter(({ image }) => image !== 'auto'));
-  const missing = [...own.keys()].find((name) => containers.every((each) => each['name'] !== name));
-  if (missing !== undefined) return `container ${missing} is missing`;
-  const volumes = byName(listOf(spec['volumes']));
-  const volume = changedVolume([...own.values()].flatMap(volumesOf), volumes, byName(listOf(written['volumes'])), pod);
-  if (volume !== undefined) return `volume ${volume}`;
+/** Kinds of volume that expose nothing of the node and do not outlive the pod. */
+const isolatedVolumeKinds = ['configMap', 'csi', 'downwardAPI', 'emptyDir', 'image', 'secret'] as const;
+/** A mesh needs the first three to redirect traffic. "kubectl debug" adds the last for its own processes. */
+const toleratedCapabilities: ReadonlySet<unknown> = new Set(['NET_ADMIN', 'NET_BIND_SERVICE', 'NET_RAW', 'SYS_PTRACE']);
 
-  const shared = new Set(containers.filter(({ name }) => own.has(String(name))).flatMap(volumesOf));
-  const receiving = {
-    annotations: looseOf(looseOf(template['metadata'])['annotations']),
-    delivery: looseOf(delivery),
-    regular: new Set(listOf(written['containers']).map(({ name }) => name)),
-    volumes,
-  };
-  for (const container of [...containers, ...debuggersOf(pod)]) {
+/** Returns the first difference that matters, such as `container app: args`. It never quotes a value. */
+export function findPodChange(pods: PodPair): string | undefined {
+  const [spec, expectedSpec] = [objectAt(pods.pod, 'spec'), objectAt(pods.expected, 'spec')];
+  return (
+    findSpecChange(spec, expectedSpec) ??
+    findPodSecurityChange(spec, expectedSpec) ??
+    findLayoutChange(spec, expectedSpec) ??
+    findVolumeChange(spec, expectedSpec) ??
+    findChangeInContainers(pods) ??
+    findMetadataChange(pods)
+  );
+}
+
+/** A member that this release does not know must match too, because it could decide where the application connects. */
+function findSpecChange(spec: Loose, expectedSpec: Loose): string | undefined {
+  const normalize = ({ serviceAccountName = 'default', dnsConfig, ...others }: Loose): Loose => ({
+    ...others,
+    serviceAccountName,
+    // Policies tune resolver options such as ndots.
+    dnsConfig: [looseOf(dnsConfig)['nameservers'], looseOf(dnsConfig)['searches']],
+    // The API server sets these defaults in pods but not in templates.
+    enableServiceLinks: others['enableServiceLinks'] ?? true,
+    hostUsers: others['hostUsers'] ?? true,
+  });
+  const isRestricted = (name: string): boolean =>
+    (name === 'enableServiceLinks' || name === 'hostUsers') && spec[name] === false;
+  return listChangedMembers(normalize(spec), normalize(expectedSpec)).find(
+    (name) => !freeMembers.has(name) && !structuredMembers.has(name) && !isRestricted(name),
+  );
+}
+
+/** Requires each of the template's containers in its own group, and the init containers in their original order. */
+function findLayoutChange(spec: Loose, expectedSpec: Loose): string | undefined {
+  for (const group of containerGroups) {
+    const actual = indexByName(spec[group]);
+    const missing = listTemplateContainers(expectedSpec, group).find(({ name }) => !actual.has(String(name)));
+    if (missing !== undefined) return `container ${String(missing['name'])}, which is missing`;
+  }
+  const order = [...indexByName(spec['initContainers']).keys()];
+  const initContainers = listTemplateContainers(expectedSpec, 'initContainers');
+  const positions = initContainers.map(({ name }) => order.indexOf(String(name)));
+  // The agent follows a mesh's sidecar, so its position varies. It must precede the containers that receive secrets.
+  const startsTooEarly = (container: Loose, index: number): boolean =>
+    positions[index]! < (positions[index - 1] ?? 0) ||
+    (listVolumeNames(container).includes(agentVolumes.secrets) &&
+      positions[index]! < order.indexOf(agentContainerName));
+  return initContainers.some(startsTooEarly) ? 'the order of initContainers' : undefined;
+}
+
+/** Volumes that none of the template's containers use may change; Istio replaces those that are meant for its proxy. */
+function findVolumeChange(spec: Loose, expectedSpec: Loose): string | undefined {
+  const [actual, expected] = [indexByName(spec['volumes']), indexByName(expectedSpec['volumes'])];
+  const changed = containerGroups
+    .flatMap((group) => listTemplateContainers(expectedSpec, group))
+    .flatMap(listVolumeNames)
+    .find((name) => !isDeepStrictEqual(actual.get(name), expected.get(name)));
+  return changed && `volume ${changed}`;
+}
+
+function findChangeInContainers(pods: PodPair): string | undefined {
+  const [spec, expectedSpec] = [objectAt(pods.pod, 'spec'), objectAt(pods.expected, 'spec')];
+  const expectedContainers = indexByName(
+    containerGroups.flatMap((group) => listTemplateContainers(expectedSpec, group)),
+  );
+  const containers = containerGroups.flatMap((group) => listOf(spec[group])).filter((each) => !isAgent(each));
+  const volumes = indexByName(spec['volumes']);
+  const applicationVolumes = new Set(
+    containers.filter(({ name }) => expectedContainers.has(String(name))).flatMap(listVolumeNames),
+  );
+  for (const container of [...containers, ...listActiveDebuggers(pods.pod)]) {
     const name = String(container['name']);
-    const before = own.get(name);
-    const change = before && changeOfContainer(container, before, receiving);
-    if (change !== undefined) return `container ${name}: ${change}`;
-    const reach = before === undefined ? reachOf(container, volumes, shared) : undefined;
-    if (reach !== undefined) return `container ${name}, which is not in the template: ${reach}`;
+    const expected = expectedContainers.get(name);
+    if (expected === undefined) {
+      const access = findAccess(container, volumes, applicationVolumes);
+      if (access !== undefined) return `added container ${name}: ${access}`;
+    } else {
+      const change = findContainerChange(container, expected, pods);
+      if (change !== undefined) return `container ${name}: ${change}`;
+    }
   }
   return undefined;
 }
 
-/** The agent has a check of its own (check-agent.ts). */
-function containersOf({ initContainers, containers }: Loose): readonly Loose[] {
-  return [...listOf(initContainers), ...listOf(containers)].filter(({ name }) => name !== agentContainerName);
-}
-
-/** What "kubectl debug" has added, until it ends. */
-function debuggersOf({ spec, status }: Loose): readonly Loose[] {
-  const ended = listOf(looseOf(status)['ephemeralContainerStatuses'])
-    .filter(({ state }) => looseOf(state)['terminated'] !== undefined)
-    .map(({ name }) => name);
-  return listOf(looseOf(spec)['ephemeralContainers']).filter(({ name }) => !ended.includes(name));
-}
-
-function labelsOf(pod: Loose, template: Loose): Readonly<Record<string, string>> {
-  const given = looseOf(looseOf(pod['metadata'])['labels']);
-  const added = Object.fromEntries(ownLabels.map((name) => [name, given[name]]));
-  return { ...added, ...looseOf(looseOf(template['metadata'])['labels']) } as Readonly<Record<string, string>>;
-}
-
-const byName = (items: readonly Loose[]): ReadonlyMap<string, Loose> =>
-  new Map(items.map((item) => [String(item['name']), item]));
-
-/** Names of what it mounts, or has a variable from. */
-function volumesOf({ volumeMounts, volumeDevices, env }: Loose): readonly string[] {
-  const files = listOf(env).map(({ valueFrom }) => looseOf(looseOf(valueFrom)['fileKeyRef'])['volumeName']);
-  const mounted = [...listOf(volumeMounts), ...listOf(volumeDevices)].map(({ name }) => name);
-  return [...mounted, ...files].filter((name) => typeof name === 'string');
-}
-
-/** A StatefulSet gives each pod claims of its own, which its template does not list. */
-function changedVolume(
-  used: readonly string[],
-  stored: ReadonlyMap<string, Loose>,
-  written: ReadonlyMap<string, Loose>,
-  pod: Loose,
-): string | undefined {
-  const podName = String(looseOf(pod['metadata'])['name']);
-  const isClaim = (name: string): boolean =>
-    looseOf(stored.get(name)?.['persistentVolumeClaim'])['claimName'] === `${name}-${podName}`;
-  return used.find((name) => !isDeepStrictEqual(stored.get(name), written.get(name)) && !isClaim(name));
-}
-
-/** How a container that others added could get at the secrets. */
-function reachOf(
+/** Returns how a container that is not in the template could reach the secrets. */
+function findAccess(
   container: Loose,
   volumes: ReadonlyMap<string, Loose>,
-  shared: ReadonlySet<string>,
+  applicationVolumes: ReadonlySet<string>,
 ): string | undefined {
-  const { privileged, capabilities } = looseOf(container['securityContext']);
-  const { add } = looseOf(capabilities);
+  const { privileged, capabilities, procMount = 'Default' } = objectAt(container, 'securityContext');
+  const added = [looseOf(capabilities)['add'] ?? []].flat();
   if (privileged === true) return 'securityContext.privileged';
-  if (Array.isArray(add) && !add.every((name) => harmlessCapabilities.includes(name)))
-    return 'securityContext.capabilities';
+  if (!added.every((name) => toleratedCapabilities.has(name))) return 'securityContext.capabilities';
+  if (procMount !== 'Default') return 'securityContext.procMount';
   if (container['targetContainerName'] !== undefined) return 'targetContainerName';
-  const isApart = (name: string): boolean => {
+  const isSeparate = (use: Loose): boolean => {
+    const name = String(use['name']);
     const volume = volumes.get(name) ?? {};
-    const isOwn = !shared.has(name) && kindsOfVolumes.some((kind) => volume[kind] !== undefined);
-    return !name.startsWith(agentVolumes.prefix) && (isOwn || isForEverybody(volume));
+    const isPrivate = !applicationVolumes.has(name) && isolatedVolumeKinds.some((kind) => volume[kind] !== undefined);
+    return !name.startsWith(agentVolumes.prefix) && (isPrivate || isSafeToShare(use, volume));
   };
-  const volume = volumesOf(container).find((name) => !isApart(name));
-  return volume === undefined ? undefined : `volume ${volume}`;
+  const shared = listVolumeUses(container).find((use) => !isSeparate(use));
+  return shared && `volume ${String(shared['name'])}`;
+}
+
+/**
+ * Lists the containers that the template defines. A container with the image `auto` is only a placeholder that Istio
+ * fills in, so it counts as an added container.
+ * @source https://istio.io/latest/docs/setup/additional-setup/sidecar-injection/#customizing-injection
+ */
+function listTemplateContainers(expectedSpec: Loose, group: string): readonly Loose[] {
+  return listOf(expectedSpec[group]).filter((container) => !isAgent(container) && container['image'] !== 'auto');
+}
+
+/** Lists the containers that "kubectl debug" added and that have not exited. */
+function listActiveDebuggers(pod: Loose): readonly Loose[] {
+  const statuses = indexByName(objectAt(pod, 'status')['ephemeralContainerStatuses']);
+  return listOf(objectAt(pod, 'spec')['ephemeralContainers']).filter(
+    ({ name }) => objectAt(statuses.get(String(name)), 'state')['terminated'] === undefined,
+  );
+}
+
+/** Lists a container's mounts, its devices, and the volumes that it reads variables from, which need no mount. */
+function listVolumeUses({ volumeMounts, volumeDevices, env }: Loose): readonly Loose[] {
+  const files = listOf(env)
+    .map((variable) => ({ name: objectAt(variable, 'valueFrom', 'fileKeyRef')['volumeName'] }))
+    .filter(({ name }) => name !== undefined);
+  return [...listOf(volumeMounts), ...listOf(volumeDevices), ...files];
+}
+
+function listVolumeNames(container: Loose): readonly string[] {
+  return listVolumeUses(container).map(({ name }) => String(name));
+}
+
+function isAgent({ name }: Loose): boolean {
+  return name === agentContainerName;
 }

@@ -1,8 +1,8 @@
 /** Pod verification: decides from the Kubernetes API server whether a key belongs to the agent of a genuine pod. @module */
-export { listOf, looseOf, type Loose } from './check-agent.ts';
-export { ClusterWitness, templateRights, type Witness } from './cluster-witness.ts';
-export { isKeptBy, isWriterListed, type Refusal } from './judge-pod.ts';
-export { keeperRules } from './keeper-rules.ts';
+export { isKeptBy, isWriterListed } from './binding-rules.ts';
+export { ClusterWitness, type VerifiedPod, type Witness } from './cluster-witness.ts';
+export { listOf, looseOf, type Loose } from './json.ts';
+export { keeperRules, templateRights } from './keeper-rules.ts';
 export {
   formatPins,
   parsePins,
@@ -12,3 +12,4 @@ export {
   withFormerSettings,
   type InjectionPins,
 } from './pins.ts';
+export type { Refusal } from './refusal.ts';

@@ -1,0 +1,29 @@
+/** Checks keepers and writers against a SecretBinding that was read from the API server. @module */
+import { listOf, objectAt, type Loose } from './json.ts';
+
+/** Returns whether pods hold the binding's key and the binding lists this keeper. */
+export function isKeptBy(binding: Loose | undefined, keeperId: string): boolean {
+  const { keyHeldBy, keepers } = objectAt(binding, 'spec');
+  return keyHeldBy === 'Pod' && listOf(keepers).some(({ thumbprint }) => thumbprint === keeperId);
+}
+
+/**
+ * Returns whether the binding allows this writer to have written the secret. If a ServiceAccount may write it, every
+ * key is allowed, because no binding lists the keys of pods.
+ * @param writer - The writer's key id, and the time of the write in seconds.
+ */
+export function isWriterListed(
+  binding: Loose,
+  secret: string,
+  writer: { readonly id: string; readonly at: number },
+): boolean {
+  const { identities, serviceAccounts } = objectAt(binding, 'spec', 'writers');
+  const coversSecret = ({ secrets }: Loose): boolean =>
+    Array.isArray(secrets) && (secrets.includes('*') || secrets.includes(secret));
+  const wasValid = ({ notAfter }: Loose): boolean =>
+    notAfter === undefined || (typeof notAfter === 'string' && writer.at * 1000 < Date.parse(notAfter));
+  const isListedIdentity = listOf(identities).some(
+    (each) => each['thumbprint'] === writer.id && coversSecret(each) && wasValid(each),
+  );
+  return isListedIdentity || listOf(serviceAccounts).some(coversSecret);
+}

@@ -1,0 +1,128 @@
+/**
+ * Decides whether a pod is exactly what the injection rules produce from its template, its bindings and the pinned
+ * settings, apart from what other webhooks may add.
+ * @mutated
+ * @module
+ */
+import type { Binding } from '@letterlock/core/binding';
+import {
+  chooseTrustedKeepers,
+  readPod,
+  selectsPod,
+  type InjectedTemplate,
+  type InjectionSettings,
+  type TrustedKeepers,
+} from '@letterlock/core/injection';
+import { agentVariables, readPodDelivery } from '@letterlock/protocol';
+import { findAgent, findAgentChange, readAgentVariable } from './compare-agent.ts';
+import { findPodChange } from './compare-pod.ts';
+import type { Loose } from './json.ts';
+import type { InjectionPins } from './pins.ts';
+import {
+  listCandidateSettings,
+  recomputeInjection,
+  removeInjection,
+  withInjectedVariablesFirst,
+} from './recompute-injection.ts';
+import type { Refusal } from './refusal.ts';
+
+export interface InjectionFacts {
+  readonly pod: Loose;
+  /** Undefined if the keeper runs without templates. The pod's own annotations and containers then count as intended. */
+  readonly template: Loose | undefined;
+  /** The binding whose secrets the pod asks for. */
+  readonly binding: Binding;
+  /** The other bindings of the namespace that the keeper can read. */
+  readonly otherBindings: readonly Binding[];
+  readonly pins: InjectionPins;
+}
+
+export interface MatchingInjection {
+  /** The keys that the pod's agent trusts. Undefined if it has no list. */
+  readonly podKeepers: readonly string[] | undefined;
+  /** The list that the rules give the template today. A pod of an older release lacks a derived list. */
+  readonly ruleKeepers: TrustedKeepers;
+}
+
+/** Returns the pod's keeper list if the pod matches, and otherwise the first difference. */
+export function checkInjection(facts: InjectionFacts): MatchingInjection | Refusal {
+  const agent = findAgent(facts.pod);
+  if (agent === undefined) return { reason: 'agent_changed', says: 'the pod has no agent' };
+  const results = listCandidateSettings(agent, facts.pins).map((settings) => checkWith(settings, agent, facts));
+  // If the agent matches one set of settings, that set explains the refusal best.
+  return (
+    results.find((result) => !('reason' in result)) ??
+    results.find((result) => 'reason' in result && result.reason !== 'agent_changed') ??
+    results[0] ?? { reason: 'agent_changed', says: "the agent's trust domain, addresses or group are invalid" }
+  );
+}
+
+function checkWith(settings: InjectionSettings, agent: Loose, facts: InjectionFacts): MatchingInjection | Refusal {
+  const { binding, otherBindings } = facts;
+  const isReconstructed = facts.template === undefined;
+  const pod = isReconstructed ? withInjectedVariablesFirst(facts.pod) : facts.pod;
+  const template = readPod(facts.template ?? removeInjection(pod));
+  if (template === undefined) return { reason: 'template_unknown', says: "the pod's template is not readable" };
+
+  // The webhook can change the pod's labels and ServiceAccount, so only those of the template select bindings.
+  const selecting = [binding, ...otherBindings].filter((each) => selectsPod(each, binding.namespace, template));
+  if (!selecting.includes(binding)) {
+    return {
+      reason: 'pod_changed',
+      says: "the binding does not select the labels or ServiceAccount of the pod's template",
+    };
+  }
+  const podKeepers = readKeepers(agent);
+  const inputs = { pod, template, binding, selecting, settings, podKeepers: podKeepers ?? [], isReconstructed };
+  const expected = recomputeInjection(inputs);
+  if (!expected.isInjected) {
+    return { reason: 'pod_changed', says: `the injection rules refuse the pod's template: ${expected.message}` };
+  }
+  const named = expected.request.delivery.bindings;
+  if (named?.includes(binding.name) === false) {
+    return { reason: 'pod_not_selected', says: 'the annotation letterlock.dev/binding does not name the binding' };
+  }
+
+  const pods = { pod, expected: expected.pod };
+  const agentChange = findAgentChange(pods);
+  if (agentChange !== undefined) {
+    return { reason: 'agent_changed', says: `the agent differs from what Letterlock injects in ${agentChange}` };
+  }
+  const podChange = findPodChange(pods);
+  if (podChange !== undefined) {
+    const reference = isReconstructed ? 'what Letterlock injects' : 'its template';
+    return { reason: 'pod_changed', says: `the pod differs from ${reference} in ${podChange}` };
+  }
+  const received = selecting.filter(({ name }) => named?.includes(name) ?? true);
+  return checkKeepers(podKeepers, expected, received);
+}
+
+/**
+ * A derived list may be shorter than today's, because a keeper or a binding may have been added since admission. It may
+ * never contain a key that none of the pod's bindings lists.
+ */
+function checkKeepers(
+  podKeepers: readonly string[] | undefined,
+  { request }: InjectedTemplate,
+  received: readonly Binding[],
+): MatchingInjection | Refusal {
+  const listed = received.flatMap((binding) => {
+    const keepers = chooseTrustedKeepers(request, [binding]);
+    return keepers.source === 'none' ? [] : keepers.ids;
+  });
+  const unlisted = podKeepers?.find((id) => !listed.includes(id));
+  if (unlisted === undefined) return { podKeepers, ruleKeepers: chooseTrustedKeepers(request, received) };
+  return {
+    reason: 'agent_changed',
+    says: `the pod trusts the key ${unlisted}, which its bindings do not list; recreate the pod`,
+  };
+}
+
+/** An unreadable variable counts as having no list. The comparison of the agent then refuses the pod. */
+function readKeepers(agent: Loose): readonly string[] | undefined {
+  try {
+    return readPodDelivery(readAgentVariable(agent, agentVariables.delivery) ?? '').keepers;
+  } catch {
+    return undefined;
+  }
+}

@@ -1,0 +1,106 @@
+/**
+ * Compares the security contexts of a pod and its containers with those of the template. Policies and OpenShift may
+ * restrict a container further and fill in what the template leaves open.
+ * @mutated
+ * @module
+ */
+import { isDeepStrictEqual } from 'node:util';
+import { listChangedMembers, listOf, looseOf, objectAt, type Loose } from './json.ts';
+
+/** Returns whether a member may have the actual value although the template has a different one or none. */
+type Tolerance = (actual: unknown, expected: unknown) => boolean;
+
+const runtimeDefault = { type: 'RuntimeDefault' } as const;
+const appArmorAnnotationPrefix = 'container.apparmor.security.beta.kubernetes.io/';
+
+const setTo =
+  (value: unknown): Tolerance =>
+  (actual) =>
+    isDeepStrictEqual(actual, value);
+const filledIn: Tolerance = (_, expected) => expected === undefined;
+
+const commonTolerances: Readonly<Record<string, Tolerance>> = {
+  // An AppArmor profile only permits or denies, and only a node's admin can load one.
+  appArmorProfile: (actual, expected) =>
+    isDeepStrictEqual(actual, runtimeDefault) || (expected === undefined && looseOf(actual)['type'] === 'Localhost'),
+  runAsNonRoot: setTo(true),
+  runAsUser: (actual, expected) => expected === undefined && actual !== 0,
+  // A seccomp profile of the node could pass the container's system calls to a listener.
+  seccompProfile: setTo(runtimeDefault),
+};
+
+const containerTolerances: ReadonlyMap<string, Tolerance> = new Map(
+  Object.entries<Tolerance>({
+    ...commonTolerances,
+    allowPrivilegeEscalation: setTo(false),
+    capabilities: hasNoMoreCapabilities,
+    privileged: setTo(false),
+    readOnlyRootFilesystem: setTo(true),
+  }),
+);
+
+const podTolerances: ReadonlyMap<string, Tolerance> = new Map(
+  Object.entries<Tolerance>({
+    ...commonTolerances,
+    fsGroup: filledIn,
+    fsGroupChangePolicy: filledIn,
+    runAsGroup: filledIn,
+    seLinuxChangePolicy: filledIn,
+    // A level separates namespaces on OpenShift. A type such as spc_t would remove the confinement.
+    seLinuxOptions: (actual, expected) => expected === undefined && Object.keys(looseOf(actual)).join() === 'level',
+    supplementalGroupsPolicy: setTo('Strict'),
+    sysctls: (actual, expected) => isDeepStrictEqual(withoutNetworkSysctls(actual), withoutNetworkSysctls(expected)),
+  }),
+);
+
+/** Returns the first member of the pod's security context that differs from the expected one in a way that matters. */
+export function findPodSecurityChange(spec: Loose, expectedSpec: Loose): string | undefined {
+  return findChange(objectAt(spec, 'securityContext'), objectAt(expectedSpec, 'securityContext'), podTolerances);
+}
+
+/** Returns the first member of a container's security context that differs in a way that matters. */
+export function findContainerSecurityChange(container: Loose, expected: Loose, expectedPod: Loose): string | undefined {
+  // A container without its own AppArmor profile inherits one, so the comparison uses the profiles that take effect.
+  const inherited = {
+    appArmorProfile:
+      readAppArmorAnnotation(expectedPod, String(expected['name'])) ??
+      objectAt(expectedPod, 'spec', 'securityContext')['appArmorProfile'],
+  };
+  return findChange(
+    { ...inherited, ...objectAt(container, 'securityContext') },
+    { ...inherited, ...objectAt(expected, 'securityContext') },
+    containerTolerances,
+  );
+}
+
+function findChange(actual: Loose, expected: Loose, tolerances: ReadonlyMap<string, Tolerance>): string | undefined {
+  const changed = listChangedMembers(actual, expected).find(
+    (name) => tolerances.get(name)?.(actual[name], expected[name]) !== true,
+  );
+  return changed && `securityContext.${changed}`;
+}
+
+/**
+ * Converts the deprecated annotation to the field. The API server does this for pods but not for templates.
+ * @source https://github.com/kubernetes/kubernetes, pkg/registry/core/pod/strategy.go, applyAppArmorVersionSkew
+ */
+function readAppArmorAnnotation(pod: Loose, containerName: string): Loose | undefined {
+  const value = objectAt(pod, 'metadata', 'annotations')[`${appArmorAnnotationPrefix}${containerName}`];
+  if (value === 'runtime/default') return runtimeDefault;
+  if (value === 'unconfined') return { type: 'Unconfined' };
+  const localhostProfile = /^localhost\/(.+)$/.exec(String(value))?.[1];
+  return localhostProfile === undefined ? undefined : { type: 'Localhost', localhostProfile };
+}
+
+function hasNoMoreCapabilities(actual: unknown, expected: unknown): boolean {
+  const list = (capabilities: unknown, member: string): readonly unknown[] =>
+    [looseOf(capabilities)[member] ?? []].flat();
+  return (
+    list(actual, 'add').every((name) => list(expected, 'add').includes(name)) &&
+    list(expected, 'drop').every((name) => list(actual, 'drop').includes(name))
+  );
+}
+
+function withoutNetworkSysctls(sysctls: unknown): readonly Loose[] {
+  return listOf(sysctls).filter(({ name }) => !String(name).startsWith('net.'));
+}

@@ -1,0 +1,127 @@
+/**
+ * Finds the template that a pod was created from. The service can change a pod during admission, but it has no
+ * permission to change the pod's controller, so the template is what the workload's owner intended.
+ * @mutated
+ * @module
+ */
+import { listOf, looseOf, objectAt, type Loose } from './json.ts';
+import type { Refusal } from './refusal.ts';
+
+/** Reads an object by its path in the API server. Returns undefined if it does not exist. */
+export type ReadObject = (path: string) => Promise<Loose | undefined>;
+
+interface ControllerKind {
+  /** The collection that holds the template, as `<API path>/<resource>` without the namespace. */
+  readonly collection: readonly [api: string, resource: string];
+  /** Set if the template is in a ControllerRevision. Builds its name from the pod's revision label. */
+  readonly nameRevision?: (controllerName: string, label: string) => string;
+  /** Returns whether the controller still wants pods. */
+  readonly isActive?: (controller: Loose) => boolean;
+  /** Adds what the controller itself adds to each pod. Returns undefined if it could not have created this pod. */
+  readonly complete?: (template: Loose, pod: Loose, controllerName: string) => Loose | undefined;
+}
+
+const revisions = ['apis/apps/v1', 'controllerrevisions'] as const;
+const revisionLabel = 'controller-revision-hash';
+const jobIndexKey = 'batch.kubernetes.io/job-completion-index';
+/** An owner reference is arbitrary text, and must not lead to a different path of the API server. */
+const objectName = /^[a-z0-9](?:[a-z0-9.-]*[a-z0-9])?$/;
+
+/** @source https://github.com/kubernetes/kubernetes, pkg/controller: statefulset, daemon and job */
+const controllerKinds: ReadonlyMap<string, ControllerKind> = new Map<string, ControllerKind>([
+  ['v1 ReplicationController', { collection: ['api/v1', 'replicationcontrollers'], isActive: hasReplicas }],
+  ['apps/v1 ReplicaSet', { collection: ['apis/apps/v1', 'replicasets'], isActive: hasReplicas }],
+  ['apps/v1 StatefulSet', { collection: revisions, nameRevision: (_, label) => label, complete: addStatefulIdentity }],
+  ['apps/v1 DaemonSet', { collection: revisions, nameRevision: (name, label) => `${name}-${label}` }],
+  ['batch/v1 Job', { collection: ['apis/batch/v1', 'jobs'], isActive: isJobRunning, complete: addJobIndex }],
+]);
+
+/**
+ * Returns the pod as its controller submitted it for admission, or the reason why that is unknown.
+ * @throws KeeperError if the API server cannot be read.
+ */
+export async function findTemplate(
+  read: ReadObject,
+  namespace: string,
+  pod: Loose,
+): Promise<{ readonly template: Loose } | Refusal> {
+  const owner = findController(pod);
+  const kind = controllerKinds.get(`${String(owner['apiVersion'])} ${String(owner['kind'])}`);
+  if (kind === undefined) {
+    return refuse('the pod has no Deployment, StatefulSet, DaemonSet or Job whose template it could be compared with');
+  }
+  const ownerName = String(owner['name']);
+  const label = String(objectAt(pod, 'metadata', 'labels')[revisionLabel]);
+  const name = kind.nameRevision?.(ownerName, label) ?? ownerName;
+  const [api, resource] = kind.collection;
+  const found = objectName.test(name) ? await read(`/${api}/namespaces/${namespace}/${resource}/${name}`) : undefined;
+  const isRevision = kind.nameRevision !== undefined;
+  const actualOwner = isRevision ? findController(found ?? {}) : { ...owner, uid: objectAt(found, 'metadata')['uid'] };
+  const controller = `the pod's ${String(owner['kind'])}`;
+  // A different object may have taken the name since.
+  if (found === undefined || ['uid', 'kind', 'name'].some((member) => actualOwner[member] !== owner[member])) {
+    return refuse(`${controller} or its template no longer exists`);
+  }
+  // Otherwise a compromised webhook could revive any retired template of the namespace by naming it as the owner.
+  if (kind.isActive?.(found) === false) return refuse(`${controller} has finished or is scaled to zero`);
+  const written = objectAt(isRevision ? found['data'] : found, 'spec', 'template');
+  const template = kind.complete === undefined ? written : kind.complete(written, pod, ownerName);
+  return template === undefined ? refuse(`${controller} does not create pods with this name or index`) : { template };
+}
+
+function refuse(says: string): Refusal {
+  return { reason: 'template_unknown', says };
+}
+
+function findController(object: Loose): Loose {
+  return listOf(objectAt(object, 'metadata')['ownerReferences']).find(({ controller }) => controller === true) ?? {};
+}
+
+function hasReplicas(controller: Loose): boolean {
+  return objectAt(controller, 'spec')['replicas'] !== 0;
+}
+
+function isJobRunning(job: Loose): boolean {
+  const isFinished = listOf(objectAt(job, 'status')['conditions']).some(
+    ({ type, status }) => (type === 'Complete' || type === 'Failed') && status === 'True',
+  );
+  return !isFinished && objectAt(job, 'spec')['suspend'] !== true;
+}
+
+/**
+ * A revision holds neither the StatefulSet's service name nor its claim templates, so they come from the pod. A claim
+ * may not replace a volume of the template, or a compromised webhook could move an emptyDir to shared storage.
+ */
+function addStatefulIdentity(template: Loose, pod: Loose, setName: string): Loose | undefined {
+  const podName = String(objectAt(pod, 'metadata')['name']);
+  const index = podName.slice(setName.length + 1);
+  if (podName !== `${setName}-${index}` || !/^\d+$/.test(index)) return undefined;
+  const { subdomain, volumes } = objectAt(pod, 'spec');
+  const declared = listOf(objectAt(template, 'spec')['volumes']);
+  const claims = listOf(volumes)
+    .filter(({ name, persistentVolumeClaim }) => {
+      return persistentVolumeClaim !== undefined && !declared.some((volume) => volume['name'] === name);
+    })
+    .map(({ name }) => ({ name, persistentVolumeClaim: { claimName: `${String(name)}-${podName}` } }));
+  return extend(template, {
+    labels: { 'apps.kubernetes.io/pod-index': index, 'statefulset.kubernetes.io/pod-name': podName },
+    spec: { hostname: podName, subdomain, volumes: [...claims, ...declared] },
+  });
+}
+
+/** The index reaches the application as a variable, so it must be a number. */
+function addJobIndex(template: Loose, pod: Loose, jobName: string): Loose | undefined {
+  const { labels, annotations } = objectAt(pod, 'metadata');
+  const [label, index] = [looseOf(labels)[jobIndexKey], looseOf(annotations)[jobIndexKey]];
+  if (label === undefined && index === undefined) return template;
+  if (typeof index !== 'string' || !/^\d+$/.test(index) || (label ?? index) !== index) return undefined;
+  return extend(template, { labels: { [jobIndexKey]: index }, spec: { hostname: `${jobName}-${index}` } });
+}
+
+function extend(template: Loose, { labels, spec }: Readonly<Record<'labels' | 'spec', Loose>>): Loose {
+  const metadata = objectAt(template, 'metadata');
+  return {
+    metadata: { ...metadata, labels: { ...looseOf(metadata['labels']), ...labels } },
+    spec: { ...objectAt(template, 'spec'), ...spec },
+  };
+}

@@ -1,0 +1,9 @@
+/** The reason why a pod receives no key. @module */
+import type { KeeperRefusal } from '@letterlock/protocol';
+
+export interface Refusal {
+  /** The code that the keeper reports to the service. */
+  readonly reason: KeeperRefusal;
+  /** An explanation for the keeper's log. It may name parts of the pod, but never quotes a value. */
+  readonly says: string;
+}
