@@ -19,12 +19,14 @@ import {
   receiptClaims,
   typ,
   type DeliveryClaims,
+  type DeliveryPlan,
   type DeliveryResponse,
   type Envelope,
   type EnvelopeHeader,
   type JcsValue,
   type JwsTyp,
   type Operation,
+  type PlanRequirement,
   type ReceiptClaims,
   type StateClaims,
 } from '@letterlock/protocol';
@@ -32,11 +34,12 @@ import { openRecord, storeKeySegment } from './barrier-record.ts';
 import { hash43 } from './bytes.ts';
 import { decodeContent } from './content.ts';
 import { openDelivery, type ExpectedDelivery } from './delivery.ts';
+import { detachPlan, readDeliveryPlan, signDeliveryPlan } from './delivery-plan.ts';
 import { readEnvelope, verifyEnvelope } from './envelope.ts';
 import { encryptGcm } from './gcm.ts';
 import { deriveBytes } from './hkdf.ts';
 import { openJws, signJws } from './jws.ts';
-import { readKeeperSlot } from './keeper-slot.ts';
+import { readKeeperSlot, splitPassedKey } from './keeper-slot.ts';
 import { openingKeyOf, publicOf, publicOfOpening, signingKeyOf, type OpeningKey, type SigningKey } from './keys.ts';
 import { createKeyset, verifyKeyset } from './keyset.ts';
 import { readOperation, createProof, parseProof, verifyReceipt, verifyState } from './statements.ts';
@@ -65,6 +68,7 @@ const instance = publicOf(signingKey('instance'));
 const hashes: Readonly<Record<string, string>> = {
   'audit-trails.json': 'uGLpzT5AlMQxrNu7teN6RcNYrj7ho5SFQSeIe_VIu2w',
   'barrier-record.json': 'd5Ifp1FQv2uoWzbicdLVA15eQaRYzsyjX8ZMuBjFMGM',
+  'delivery-plan.json': 'u1ZgPdnROVtl7lfRgDITse-CfIKWgj1DO2CUKjJxpVQ',
   'delivery.json': 'VLxh5WbtQmcGLLQuGrmm9RQA-R7MYtznKKpM1IGDseA',
   'envelope.json': '6SiYyd-QlJ0W_Ddg1YsomE2HvVrPhh29W4Fv87dRlB0',
   'keeper-slot.json': 'XFUDvBj3FZEYm6q6jeQ0j_wmhprXCp_vff-pkCFo_2A',
@@ -282,6 +286,26 @@ test('keeper slot', async () => {
     encryptionKeys: [openingKey(stored.podEncryption)],
   });
   expect(encodeBase64url(content.expose())).toBe(stored.content);
+});
+
+test('a delivery plan, a slot that requires it, and content that contains it still read the same', async () => {
+  type Text = 'signer' | 'pod' | 'podEncryption' | 'jws' | 'slot' | 'fileKey' | 'map' | 'content';
+  const stored = read('delivery-plan') as Readonly<Record<Text, string>> & {
+    readonly plan: DeliveryPlan;
+    readonly requirement: PlanRequirement;
+  };
+  const { plan, jws } = stored;
+  const [signer, receiver] = [signingKey(stored.signer), signingKey(stored.pod).thumbprint];
+  expect(signDeliveryPlan({ plan, receiver, signer })).toBe(jws);
+  expect(readDeliveryPlan(jws)).toEqual({ jws, plan, receiver, signer: signer.thumbprint });
+  const opened = await openJwe(readKeeperSlot(stored.slot).slot, {
+    typ: typ.slot,
+    key: openingKey(stored.podEncryption),
+  });
+  const { fileKey, requirement } = splitPassedKey(opened.plaintext);
+  expect([encodeBase64url(fileKey.expose()), requirement]).toEqual([stored.fileKey, stored.requirement]);
+  const detached = detachPlan(decodeBase64url(stored.content));
+  expect([Buffer.from(detached.map).toString(), detached.jws]).toEqual([stored.map, jws]);
 });
 
 test('shares', async () => {

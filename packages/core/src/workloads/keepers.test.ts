@@ -25,7 +25,7 @@ import { keyRequests } from '../envelopes/delivery-record.ts';
 import { planRequests } from '../envelopes/plan-record.ts';
 import { deleteStoppedKeepers, KeeperPresence } from './keeper-presence.ts';
 import { Keepers } from './keepers.ts';
-import { deleteTraces } from './pod-traces.ts';
+import { deleteLeftTraces, deleteTraces } from './pod-traces.ts';
 import { workloadRows } from './workload-record.ts';
 
 type Party = typeof readerPod;
@@ -303,6 +303,20 @@ describe('plans', () => {
     await keepers.findPlans(toRead(), kept);
     await pass({ uid, slots: [], refused: 'pod_changed' });
     expect((await planRequests.read(world, { uid, binding: 'orders-db' })).value?.refused).toBe('pod_changed');
+  });
+
+  test('are deleted later if an older replica has removed their pod without them', async () => {
+    await passPlan(sign());
+    const sweep = async (): Promise<number> => {
+      await deleteLeftTraces(world, { podUids: new Set(), beforeSeconds: 0 });
+      return (await keepers.findPlans(toRead(), kept)).plans.length;
+    };
+    expect(await sweep()).toBe(1);
+    await world.store.transact({
+      compare: [],
+      then: [{ do: 'delete', key: workloadRows.keyOf(world.barrier, { uid }) }],
+    });
+    expect(await sweep()).toBe(0);
   });
 
   test('are deleted with their pod, and so are requests for them', async () => {

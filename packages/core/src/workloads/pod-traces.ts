@@ -73,6 +73,10 @@ export async function deleteLeftTraces(
   for await (const { value } of keyRequests.every(place)) note(value);
   for await (const { value } of agentProblems.every(place)) note(value);
   for await (const { value } of planRequests.every(place)) note(value);
+  // An older replica deletes a pod's row and the other records, but does not know about plans.
+  for await (const { value } of storedPlans.every(place)) {
+    if (!o.podUids.has(value.uid) && (await workloadRows.read(place, value)).value === undefined) left.add(value.uid);
+  }
   for (const podUid of left) await deleteTraces(place, podUid);
   await deleteStoppedKeepers(place, o.beforeSeconds);
 }
