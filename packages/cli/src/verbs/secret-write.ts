@@ -7,6 +7,7 @@ import { connect } from '../connect.ts';
 import type { Context } from '../context.ts';
 import { usage } from '../exit-status.ts';
 import { templateOption } from '../keeping/choose-witness.ts';
+import { serviceNamespaceOption } from '../kubernetes/installation.ts';
 import { clusterOptions } from '../kubernetes/kubectl.ts';
 import { warnAfterWrite, warnBeforeWrite, warnOfDropped } from '../lost-readers.ts';
 import { nameAndId } from '../people.ts';
@@ -34,7 +35,10 @@ const options = {
   '--from-file <key=file...>': 'with --binding: values from files; "-" is standard input',
   '--from-env-file <file>': 'with --binding: values from lines KEY=VALUE; "-" is standard input',
   '--wait-for-pods':
-    'with --binding, where pods hold the key: stay as a keeper of the binding until interrupted; what opens once is written to the first pod that needs it',
+    'with --binding and keyHeldBy: Pod: keep running as a keeper until interrupted; a secret that opens once is instead written to the first verified pod that needs it',
+  '--agent-image <digest...>':
+    'with --wait-for-pods: digests of the agent images to trust; default: those that the installed chart lists',
+  '--service-namespace <name>': `with --wait-for-pods: ${serviceNamespaceOption['--service-namespace <name>']}`,
   '--without-template': `with --wait-for-pods: ${templateOption['--without-template']}`,
   ...clusterOptions,
   '--writer-token <file>': 'with --binding, in a pod without an agent: its token, instead of a key',
@@ -67,6 +71,8 @@ export const verb = defineVerb({
     const { binding } = chosen;
     if (chosen.withoutTemplate && !chosen.waitForPods)
       throw usage('Cannot write: --without-template is for --wait-for-pods', 'give both or neither');
+    if (!chosen.waitForPods)
+      refuseTogether(chosen, ['agentImage', 'serviceNamespace'], 'a write without --wait-for-pods');
     if (binding !== undefined) {
       refuseTogether(chosen, ofPaths, '--binding');
       const ver = chosen.ver === undefined ? undefined : parseVersion(chosen.ver);

@@ -8,7 +8,7 @@ import type { Context } from '../context.ts';
 import { CommandError, explainProblem, usage } from '../exit-status.ts';
 import { readTextFile } from '../files/read-file.ts';
 import { chooseWitness, type WitnessChoice } from '../keeping/choose-witness.ts';
-import { keepBindings, podToWriteTo } from '../keeping/keep-bindings.ts';
+import { keepBindings } from '../keeping/keep-bindings.ts';
 import { nameAndId } from '../people.ts';
 import { explainSecretRefusal } from '../refusals.ts';
 import { eraseValues, readSecretValues } from '../secret-values.ts';
@@ -16,6 +16,7 @@ import { formatDuration, formatTime } from '../time-text.ts';
 import { chooseHolders, type ChosenHolders } from './choose-holders.ts';
 import { explainHolders, warnOfLeftOut, warnOfStoppedKeepers } from './explain-holders.ts';
 import { lookUpBinding, type BindingLookup } from './look-up-binding.ts';
+import { waitForPod } from './wait-for-pod.ts';
 
 type BindingWriteOptions = WitnessChoice &
   Parameters<typeof readSecretValues>[1] & {
@@ -23,6 +24,7 @@ type BindingWriteOptions = WitnessChoice &
     readonly keyHeldBy: string | undefined;
     readonly writerToken: string | undefined;
     readonly waitForPods: boolean;
+    readonly agentImage: readonly string[] | undefined;
   };
 
 /** Writes with a key that the binding lists, or with a pod's token if the binding lists `factor: Token`. */
@@ -33,7 +35,7 @@ export async function writeToBinding(
   ver: number | undefined,
 ): Promise<void> {
   const { writerToken } = options;
-  const { signal } = context;
+  const { output, signal } = context;
   const stated = parseKeyHeldBy(options);
   const named = options.to && [...new Set(options.to.map((name) => context.knownIdentities.resolve(name)))];
   const values = await readSecretValues(context, options);
@@ -44,7 +46,7 @@ export async function writeToBinding(
     const { client, identity } = connected;
     const explain = (error: unknown): unknown =>
       explainWriting(context, place, token === undefined ? identity.id : undefined, error);
-    const witness = options.waitForPods ? await chooseWitness(context, options) : undefined;
+    const witness = options.waitForPods ? await chooseWitness(context, options, options.agentImage) : undefined;
     const registering: Promise<unknown> =
       token === undefined
         ? registerByBinding(context, connected, place)
@@ -54,9 +56,9 @@ export async function writeToBinding(
     });
     const holders = await establishHolders(context, connected, place, { ...options, named, stated });
     const store = async (): Promise<WrittenBindingSecret> => {
-      const pod = witness && (await podToWriteTo(context, connected, place, witness));
+      const target = witness && (await waitForPod({ place, writerId: identity.id, client, witness, output, signal }));
       const { ids: to, keyHeldBy } = holders;
-      return client.writeBindingSecret({ ...place, to, keyHeldBy, pod, values, ver, signal });
+      return client.writeBindingSecret({ ...place, ...target, to, keyHeldBy, values, ver, signal });
     };
     const written = await context.progress('Storing', store()).catch((error: unknown) => {
       throw explainHolders(place, holders, error) ?? explain(error);
