@@ -63,7 +63,17 @@ spec:
                 phase:
                   type: string
                   enum:
-                    [Injected, Enrolled, AwaitingWrite, AwaitingKeeper, KeeperRefused, Rejected, Delivered, Opened, Failed]
+                    [
+                      Injected,
+                      Enrolled,
+                      AwaitingWrite,
+                      AwaitingKeeper,
+                      KeeperRefused,
+                      Rejected,
+                      Delivered,
+                      Opened,
+                      Failed,
+                    ]
                 message: { type: string, maxLength: 1024 }
                 waitsFor:
                   type: string

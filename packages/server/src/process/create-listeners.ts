@@ -2,7 +2,7 @@
 import type { NonceAuthority } from '@letterlock/core';
 import { verifyingKeyOf } from '@letterlock/crypto';
 import type { RunningAudit } from '../audit/run-audit.ts';
-import { createAgentService } from '../grpc/agent-service.ts';
+import { createAgentService, type AgentCalls } from '../grpc/agent-service.ts';
 import { createGrpcListener } from '../grpc/grpc-listener.ts';
 import { createPeerService } from '../grpc/peer-service.ts';
 import { createApi } from '../http/api.ts';
@@ -69,6 +69,7 @@ export function createListeners(o: ListenersOptions): Listeners {
     unsealed: () => metrics.peerUnsealed(),
     refused: (reason) => metrics.peerRefused(reason),
   });
+  const closing = new AbortController();
   const grpc =
     config.listen.grpc === undefined
       ? undefined
@@ -79,7 +80,7 @@ export function createListeners(o: ListenersOptions): Listeners {
           services:
             workloadPorts === undefined
               ? [peers]
-              : [peers, createAgentService({ calls: createAgentCalls(services), log })],
+              : [peers, createAgentService({ calls: endWatchesOn(closing.signal, createAgentCalls(services)), log })],
           log,
         });
   certificates.serveBy(() => {
@@ -96,7 +97,15 @@ export function createListeners(o: ListenersOptions): Listeners {
       if (grpc !== undefined) cutOffPod(grpc, podUid);
     },
     async close() {
-      await Promise.all([direct.close(drainMilliseconds), grpc?.close(drainMilliseconds)]);
+      const closed = Promise.all([direct.close(drainMilliseconds), grpc?.close(drainMilliseconds)]);
+      // Only after the listener has sent GOAWAY, so that the agents start their next watch at another replica.
+      closing.abort();
+      await closed;
     },
   };
+}
+
+/** A watch never finishes by itself, so without this every shutdown would wait for the whole drain time. */
+function endWatchesOn(closing: AbortSignal, calls: AgentCalls): AgentCalls {
+  return { ...calls, watch: (call, emit, signal) => calls.watch(call, emit, AbortSignal.any([signal, closing])) };
 }

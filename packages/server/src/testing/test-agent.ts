@@ -1,6 +1,7 @@
 /** An agent's side of gRPC: signs a proof for each call, and keeps the next nonce. @module */
+import type { EventEmitter } from 'node:events';
 import { createSecureContext } from 'node:tls';
-import { ChannelCredentials, Client, Metadata, status, type ServiceError } from '@grpc/grpc-js';
+import { ChannelCredentials, Client, Metadata, status, type ServiceError, type StatusObject } from '@grpc/grpc-js';
 import { certificatePem, createProof, hash43, type SigningKey } from '@letterlock/crypto';
 import {
   canonicalize,
@@ -18,6 +19,8 @@ export interface AgentRequest {
   readonly writerToken?: string;
   /** Whose proof comes with it. Default: the agent's own; undefined: none. */
   readonly proofBy?: SigningKey | undefined;
+  /** Makes it a streaming call, and is called for each message. */
+  readonly onMessage?: () => void;
 }
 
 export class TestAgent {
@@ -57,7 +60,7 @@ export class TestAgent {
   }
 
   async #send(method: string, document: object, options: AgentRequest): Promise<string> {
-    const { writerToken } = options;
+    const { writerToken, onMessage } = options;
     const proofBy = 'proofBy' in options ? options.proofBy : this.#key;
     const path = `/letterlock.v1.Agent/${method}`;
     const body = Buffer.from(canonicalize(document as JcsObject));
@@ -77,15 +80,21 @@ export class TestAgent {
     }
     const { promise, resolve } = Promise.withResolvers<string>();
     const ignore = (_error: ServiceError | null): void => undefined;
-    this.#client
-      .makeUnaryRequest(path, asIs, asIs, Buffer.from(encodeDocument(body)), metadata, ignore)
-      .on('status', ({ code, metadata: trailer }) => {
-        const [details] = trailer.get('grpc-status-details-bin');
-        const [next] = trailer.get('replay-nonce');
-        if (typeof next === 'string') this.#nonce = next;
-        const reason = Buffer.isBuffer(details) ? decodeStatusDetails(details)?.reason : undefined;
-        resolve(code === status.OK ? 'ok' : (reason ?? `status ${code}`));
-      });
+    const message = Buffer.from(encodeDocument(body));
+    const call: EventEmitter =
+      onMessage === undefined
+        ? this.#client.makeUnaryRequest(path, asIs, asIs, message, metadata, ignore)
+        : this.#client
+            .makeServerStreamRequest(path, asIs, asIs, message, metadata)
+            .on('data', onMessage)
+            .on('error', ignore);
+    call.on('status', ({ code, metadata: trailer }: StatusObject) => {
+      const [details] = trailer.get('grpc-status-details-bin');
+      const [next] = trailer.get('replay-nonce');
+      if (typeof next === 'string') this.#nonce = next;
+      const reason = Buffer.isBuffer(details) ? decodeStatusDetails(details)?.reason : undefined;
+      resolve(code === status.OK ? 'ok' : (reason ?? `status ${code}`));
+    });
     return promise;
   }
 }
