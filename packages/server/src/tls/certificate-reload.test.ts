@@ -67,7 +67,7 @@ describe('the certificate files', () => {
     }
   }
 
-  /** Which key the connection is served with, as the server signs it. */
+  /** Returns the thumbprint of the connection's TLS key, after checking it against the server's signed state. */
   async function served(client: TestClient): Promise<string> {
     const { body } = await client.send({ method: 'GET', path: '/v1/sys/state' });
     const state = JSON.parse(body) as StateResponse;
@@ -77,7 +77,7 @@ describe('the certificate files', () => {
     return verifyState(state.jws!, importVerifyingKey(state.sik), { tls: tls.thumbprint }).tls;
   }
 
-  test('3.12.10 are served, replaced while connections live, and kept when the next ones are bad', async () => {
+  test('are reloaded without affecting open connections, and an invalid replacement is ignored', async () => {
     const old = await server.connect();
     expect(await served(old)).toBe(first.thumbprint);
 
@@ -89,7 +89,7 @@ describe('the certificate files', () => {
     expect(server.certificate).toBe(second.certificate);
 
     write({ certificate: first.certificate, key: second.key });
-    await logged('Kept the old certificate', 1);
+    await logged('Could not reload the TLS certificate', 1);
     const kept = await server.connect();
     expect(await served(kept)).toBe(second.thumbprint);
     const metrics = await (await fetch(`${server.healthOrigin}/metrics`)).text();

@@ -1,6 +1,6 @@
 import { X509Certificate } from 'node:crypto';
 import { describe, expect, test } from '@jest/globals';
-import { fillEtcdSecrets, formerEtcdSecrets, makeEtcdCertificates } from './etcd-certificates.ts';
+import { fillEtcdSecrets, formerEtcdSecrets, createEtcdCertificates } from './etcd-certificates.ts';
 import { ApiError, type ApiClient } from '../kube/api-client.ts';
 
 const nowSeconds = 1_800_000_000;
@@ -13,7 +13,7 @@ interface Change {
   readonly body: { readonly metadata: { readonly resourceVersion?: string }; readonly data?: unknown };
 }
 
-/** Secrets by name, each with its version; those that are not there are made. */
+/** Creates a fake API server with these Secrets, which records every create and patch. */
 function fakeApi(data: Readonly<Record<string, object>> = {}): { readonly api: ApiClient; readonly changes: Change[] } {
   const changes: Change[] = [];
   return {
@@ -34,29 +34,29 @@ function fakeApi(data: Readonly<Record<string, object>> = {}): { readonly api: A
   };
 }
 
-describe('makeEtcdCertificates()', () => {
-  const { member, client } = makeEtcdCertificates(hosts, nowSeconds);
+describe('createEtcdCertificates()', () => {
+  const { member, client } = createEtcdCertificates(hosts, nowSeconds);
   const count = (pem: string | undefined): number => pem?.match(/BEGIN CERTIFICATE/g)?.length ?? 0;
 
-  test('names each host of the members', () => {
+  test('includes every member host in the member certificate', () => {
     const certificate = new X509Certificate(member['tls.crt']!);
     for (const host of hosts) expect(certificate.checkHost(host)).toBe(host);
     expect(certificate.checkHost('letterlock-etcd-1.letterlock-etcd.ns.svc')).toBeUndefined();
   });
 
-  test('lets nobody sign a third one', () => {
+  test('creates certificates that are not CAs', () => {
     expect(new X509Certificate(member['tls.crt']!).ca).toBe(false);
     expect(new X509Certificate(client['tls.crt']!).ca).toBe(false);
   });
 
-  test('lets members believe the client, but not as a member', () => {
+  test('makes members trust the client certificate for clients but not for peers', () => {
     expect(member['ca.crt']).toContain(client['tls.crt']!);
     expect([count(member['ca.crt']), count(member['peer-ca.crt']), count(client['ca.crt'])]).toEqual([2, 1, 1]);
     expect(member['peer-ca.crt']).toBe(member['tls.crt']);
     expect(client['ca.crt']).toBe(member['tls.crt']);
   });
 
-  test('keeps each private key in its own Secret', () => {
+  test('puts each private key in its own Secret only', () => {
     expect(member['tls.key']).not.toBe(client['tls.key']);
     expect(Object.values(client).filter((file) => file.includes('PRIVATE KEY'))).toHaveLength(1);
     expect(Object.values(member).filter((file) => file.includes('PRIVATE KEY'))).toHaveLength(1);
@@ -69,7 +69,7 @@ describe('fillEtcdSecrets()', () => {
   const versions = (changes: readonly Change[]) =>
     changes.map(({ name, body }) => [name, body.metadata.resourceVersion]);
 
-  test("makes both, the members' last", async () => {
+  test('creates both Secrets, the member Secret last', async () => {
     const { api, changes } = fakeApi();
     expect(await fill(api)).toBe(true);
     expect(versions(changes)).toEqual([
@@ -78,7 +78,7 @@ describe('fillEtcdSecrets()', () => {
     ]);
   });
 
-  test('begins again when it was interrupted between the two, and changes only what it has read', async () => {
+  test('starts over after an interrupted run, and patches only the version that it read', async () => {
     const { api, changes } = fakeApi({ [secrets.client]: { 'tls.key': 'x' } });
     expect(await fill(api)).toBe(true);
     expect(versions(changes)).toEqual([
@@ -87,13 +87,13 @@ describe('fillEtcdSecrets()', () => {
     ]);
   });
 
-  test('leaves certificates alone that members may use', async () => {
+  test('changes nothing when the member Secret already has a key', async () => {
     const { api, changes } = fakeApi({ [secrets.member]: { 'tls.key': 'x' } });
     expect(await fill(api)).toBe(false);
     expect(changes).toEqual([]);
   });
 
-  test('goes on with those of an earlier chart, which members may use', async () => {
+  test('copies the certificates from the Secrets of an earlier chart', async () => {
     const { member, client } = formerEtcdSecrets;
     const { api, changes } = fakeApi({ [member]: { 'tls.key': 'm' }, [client]: { 'tls.key': 'c' } });
     expect(await fill(api)).toBe(true);
@@ -103,7 +103,7 @@ describe('fillEtcdSecrets()', () => {
     ]);
   });
 
-  test('makes new ones where those of an earlier chart are empty', async () => {
+  test('creates new certificates when the Secrets of an earlier chart are empty', async () => {
     const { api, changes } = fakeApi({ [formerEtcdSecrets.member]: {}, [formerEtcdSecrets.client]: {} });
     expect(await fill(api)).toBe(true);
     expect(changes.map(({ body }) => body.data)).toEqual([undefined, undefined]);

@@ -1,6 +1,6 @@
 /**
- * Certificates of the bundled etcd, made once inside the cluster: one for its members, one for the service. Never a new one where members may already use
- * another.
+ * Creates the certificates for the bundled etcd, once and inside the cluster: one for the members and one for the
+ * service. It never replaces a certificate that members may already be using.
  * @module
  */
 import { createSelfSignedCertificate, generateSigningKey } from '@letterlock/crypto';
@@ -13,23 +13,26 @@ export interface EtcdSecrets {
   readonly client: string;
 }
 
-/** Those of earlier charts, which are part of the release: with "--force" Helm empties them. */
+/** The Secret names that earlier charts used. They belong to the Helm release, so `--force` empties them. */
 export const formerEtcdSecrets: EtcdSecrets = { member: 'letterlock-etcd-member', client: 'letterlock-etcd-client' };
 
-/** There is no authority that could renew them: docs/adr/0012. */
-const lifeSeconds = 10 * 365 * 86_400;
+/** The certificates are valid for ten years, because there is no CA that could renew them. See docs/adr/0012. */
+const lifetimeSeconds = 10 * 365 * 86_400;
 const backdatedSeconds = 300;
 
-/** What a Secret holds, as text. */
+/** The contents of a Secret, as text by file name. */
 export type SecretFiles = Readonly<Record<string, string>>;
 
-/** Two pairs that trust each other and nobody else. Each certificate is its own authority, so none can sign a third. */
-export function makeEtcdCertificates(
+/**
+ * Creates a member certificate and a client certificate that trust only each other. Both are self-signed and neither is
+ * a CA, so they cannot sign further certificates.
+ */
+export function createEtcdCertificates(
   hosts: readonly string[],
   nowSeconds: number,
 ): { readonly member: SecretFiles; readonly client: SecretFiles } {
-  const member = makePair('Letterlock etcd', hosts, nowSeconds);
-  const client = makePair('Letterlock', [], nowSeconds);
+  const member = createPair('Letterlock etcd', hosts, nowSeconds);
+  const client = createPair('Letterlock', [], nowSeconds);
   return {
     member: {
       'ca.crt': `${client.certificate}${member.certificate}`,
@@ -43,26 +46,28 @@ export function makeEtcdCertificates(
 }
 
 /**
- * Makes and fills both Secrets, unless the members' one is filled: with what the former ones hold, else with new certificates.
- * @returns whether it did. @throws ApiError
+ * Creates or fills both Secrets, unless the member Secret already has a key. It copies the Secrets of an earlier chart
+ * if they are filled, and otherwise creates new certificates.
+ * @returns Whether it wrote the Secrets.
+ * @throws ApiError if a Kubernetes API call fails.
  */
-export async function fillEtcdSecrets(o: {
+export async function fillEtcdSecrets(options: {
   readonly api: ApiClient;
   readonly namespace: string;
   readonly secrets: EtcdSecrets;
   readonly hosts: readonly string[];
   readonly nowSeconds: number;
 }): Promise<boolean> {
-  const { api, namespace, secrets } = o;
+  const { api, namespace, secrets } = options;
   const place = { apiVersion: 'v1', resource: 'secrets', namespace };
   const read = (name: string): Promise<StoredSecret | undefined> => readSecret(api, { namespace, name });
   const [member, client] = [await read(secrets.member), await read(secrets.client)];
   if (isFilled(member)) return false;
   const former = { member: await read(formerEtcdSecrets.member), client: await read(formerEtcdSecrets.client) };
-  // The members' one was filled last, so both are.
+  // The member Secret is always filled last, so if it has a key, the client Secret has one too.
   const files = isFilled(former.member)
     ? { member: { data: former.member?.data }, client: { data: former.client?.data } }
-    : textOf(makeEtcdCertificates(o.hosts, o.nowSeconds));
+    : asStringData(createEtcdCertificates(options.hosts, options.nowSeconds));
   const write = async (name: string, before: StoredSecret | undefined, content: object): Promise<void> => {
     await (before === undefined
       ? api.ask({
@@ -74,11 +79,11 @@ export async function fillEtcdSecrets(o: {
           method: 'PATCH',
           path: pathOf({ ...place, name }),
           contentType: contentTypes.merge,
-          // Refused when somebody else was faster.
+          // The resource version makes the patch fail if another writer changed the Secret first.
           body: { metadata: { resourceVersion: before.metadata.resourceVersion }, ...content },
         }));
   };
-  // The members' last: while it is empty no member has started, and all may begin again.
+  // Write the member Secret last. No member can start while it is empty, so an interrupted run can start over.
   await write(secrets.client, client, files.client);
   await write(secrets.member, member, files.member);
   return true;
@@ -88,18 +93,18 @@ function isFilled(secret: StoredSecret | undefined): boolean {
   return secret?.data['tls.key'] !== undefined;
 }
 
-function textOf({ member, client }: ReturnType<typeof makeEtcdCertificates>) {
+function asStringData({ member, client }: ReturnType<typeof createEtcdCertificates>) {
   return { member: { stringData: member }, client: { stringData: client } };
 }
 
-function makePair(commonName: string, hosts: readonly string[], nowSeconds: number): TlsMaterial {
+function createPair(commonName: string, hosts: readonly string[], nowSeconds: number): TlsMaterial {
   const key = generateSigningKey('P-256');
   const der = createSelfSignedCertificate({
     key,
     commonName,
     hosts,
     notBeforeSeconds: nowSeconds - backdatedSeconds,
-    notAfterSeconds: nowSeconds + lifeSeconds,
+    notAfterSeconds: nowSeconds + lifetimeSeconds,
   });
   return tlsMaterial(key, der);
 }

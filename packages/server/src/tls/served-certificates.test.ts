@@ -10,7 +10,7 @@ import { createLog } from '../process/log.ts';
 import { ServedCertificates } from './served-certificates.ts';
 
 describe('ServedCertificates', () => {
-  test('names every public origin, also one that is foreign to the cluster', () => {
+  test('includes every public origin in the certificate, even one outside the cluster', () => {
     const hosts = ['letterlock.letterlock-system.svc', 'secrets.example.com'];
     const publicOrigins = hosts.map((host) => `https://${host}:8443`);
     const served = new ServedCertificates({ tls: undefined, publicOrigins }, createBootKeys(), new FixedClock());
@@ -19,7 +19,7 @@ describe('ServedCertificates', () => {
     expect(certificate.checkHost('other.example.com')).toBeUndefined();
   });
 
-  test('takes files that were exchanged while the server started', async () => {
+  test('reloads files that were replaced while the server was starting', async () => {
     const folder = mkdtempSync(join(tmpdir(), 'letterlock-served-'));
     const tls = { certFile: join(folder, 'tls.crt'), keyFile: join(folder, 'tls.key') };
     const clock = new FixedClock(1_790_000_000);

@@ -1,6 +1,7 @@
 /**
- * What the listeners serve for TLS. Clients are served the files of the configuration where it names some; everybody else, and they otherwise, a chain of the
- * installation's own authority for this process's key, or that key signed by itself.
+ * Selects the TLS certificate for each listener. Clients get the configured certificate files, if there are any. All
+ * other connections get a chain from the installation's CA for this process's key, or a self-signed certificate while
+ * there is no CA.
  * @module
  */
 import type { BootKeys, Clock } from '@letterlock/core';
@@ -18,77 +19,80 @@ const selfSignedSeconds = 365 * 86_400;
 const checkMilliseconds = 10_000;
 
 export class ServedCertificates {
-  /** Self-signed for this process's key: nobody stands behind it but the boot fingerprint. */
+  /** The self-signed certificate for this process's key. Only the boot fingerprint can authenticate it. */
   readonly boot: TlsMaterial;
-  /** Where clients find this server. */
+  /** The host names at which clients reach this server. */
   readonly hosts: readonly string[];
   readonly #clock: Clock;
-  /** As they were when they were read first: what changes until they are followed counts too. */
+  /** Created before the files are first read, so that a change before `followFiles()` starts is not missed. */
   readonly #watched: TlsFiles | undefined;
   #files: TlsMaterial | undefined;
   #chain: string | undefined;
-  #changed: () => void = () => undefined;
+  #onChange: () => void = () => undefined;
 
-  /** @throws ConfigError for files that cannot be used */
+  /** @throws ConfigError if the configured certificate files are unusable. */
   constructor(config: Pick<Config, 'tls' | 'publicOrigins'>, boot: BootKeys, clock: Clock) {
     this.#clock = clock;
     this.#watched = config.tls === undefined ? undefined : new TlsFiles(config.tls);
     const origins = config.publicOrigins.length > 0 ? config.publicOrigins : loopbackOrigins(443);
     this.hosts = hostsOf(origins);
-    this.boot = selfSigned(boot, this.hosts, clock.nowSeconds());
+    this.boot = createBootCertificate(boot, this.hosts, clock.nowSeconds());
     this.#files = config.tls === undefined ? undefined : readTlsFiles(config.tls, clock.nowSeconds());
   }
 
-  /** For agents and replicas. */
+  /** The certificate that agents and other replicas are served. */
   get own(): TlsMaterial {
     return { certificate: this.#chain ?? this.boot.certificate, key: this.boot.key };
   }
 
-  /** For clients. */
+  /** The certificate that clients of the direct listener are served. */
   get direct(): TlsMaterial {
     return this.#files ?? this.own;
   }
 
-  /** Has it served from now on: called at once, and after each change. */
+  /** Registers the callback that installs the certificates in the listeners. It runs now and after each change. */
   serveBy(listeners: () => void): void {
-    this.#changed = listeners;
+    this.#onChange = listeners;
     listeners();
   }
 
-  /** @param chain - PEM for this process's key, leaf first; undefined while there is no authority */
+  /**
+   * Switches to a certificate chain from the installation's CA.
+   * @param chain - The PEM chain for this process's key, leaf first, or undefined while there is no CA.
+   */
   useChain(chain: string | undefined): void {
     this.#chain = chain;
-    this.#changed();
+    this.#onChange();
   }
 
-  /** Reads the files of the configuration again when they change. */
-  followFiles(o: {
+  /** Polls the configured certificate files and reloads them when they change. */
+  followFiles(options: {
     readonly log: Logger;
     readonly metrics: Pick<Metrics, 'certificateReloaded'>;
-    /** Default 10 s. */
+    /** The polling interval. Defaults to 10 s. */
     readonly everyMilliseconds?: number | undefined;
   }): RunningTask {
     const files = this.#watched;
     if (files === undefined) return Object.assign(() => Promise.resolve(), { runNow: () => undefined });
     return repeat({
-      everyMilliseconds: o.everyMilliseconds ?? checkMilliseconds,
+      everyMilliseconds: options.everyMilliseconds ?? checkMilliseconds,
       run: async () => {
         const changed = files.changed(this.#clock.nowSeconds());
         if (changed === undefined) return;
         this.#files = changed;
-        this.#changed();
-        o.metrics.certificateReloaded('ok');
-        o.log.info({ served: readCertificate(changed.certificate).key.thumbprint }, 'Reloaded the certificate');
+        this.#onChange();
+        options.metrics.certificateReloaded('ok');
+        options.log.info({ served: readCertificate(changed.certificate).key.thumbprint }, 'Reloaded the certificate');
       },
       onError: (error) => {
-        o.metrics.certificateReloaded('failed');
-        o.log.error({ error }, 'Kept the old certificate: the new files cannot be used');
+        options.metrics.certificateReloaded('failed');
+        options.log.error({ error }, 'Could not reload the TLS certificate; still serving the previous one');
       },
     });
   }
 }
 
-function selfSigned(boot: BootKeys, hosts: readonly string[], nowSeconds: number): TlsMaterial {
+function createBootCertificate(boot: BootKeys, hosts: readonly string[], nowSeconds: number): TlsMaterial {
   const der = createSelfSignedCertificate({
     key: boot.tls,
     commonName: 'Letterlock',

@@ -28,7 +28,7 @@ afterEach(() => {
   rmSync(folder, { recursive: true });
 });
 
-/** As an orchestrator does: the new file takes the old one's place at once. */
+/** Replaces each file atomically, as an orchestrator does. */
 function write(
   { certificate, key }: { readonly certificate: string | Buffer; readonly key: string | Buffer },
   mode = 0o600,
@@ -53,20 +53,20 @@ function faultsOf(atSeconds = now): readonly ConfigFault[] {
 }
 
 describe('readTlsFiles()', () => {
-  test('gives both texts', () => {
+  test('returns the certificate and the key', () => {
     expect(readTlsFiles(paths, now)).toEqual(good);
   });
 
   test.each([
     { name: 'a byte order mark and CRLF', save: (pem: string) => `\ufeff${pem.replaceAll('\n', '\r\n')}` },
-    { name: 'UTF-16 of PowerShell', save: (pem: string) => Buffer.from(`\ufeff${pem}`, 'utf16le') },
-    { name: 'text before, and indented lines', save: (pem: string) => `of anna\n${pem.replaceAll(/^/gm, '  ')}` },
-  ])('gives both as TLS reads them: $name', ({ save }) => {
+    { name: "PowerShell's UTF-16 encoding", save: (pem: string) => Buffer.from(`\ufeff${pem}`, 'utf16le') },
+    { name: 'leading text and indented lines', save: (pem: string) => `of anna\n${pem.replaceAll(/^/gm, '  ')}` },
+  ])('normalises files with $name', ({ save }) => {
     write({ certificate: save(good.certificate), key: save(good.key) });
     expect(readTlsFiles(paths, now)).toEqual(good);
   });
 
-  test('reads a mounted Secret with its usual mode', () => {
+  test('accepts a mounted Secret with the default mode 0644', () => {
     const version = join(folder, '..2026_12_24_08_15_30.2618430559');
     mkdirSync(version);
     write(good, 0o644);
@@ -76,37 +76,53 @@ describe('readTlsFiles()', () => {
   });
 
   test.each([
-    { name: 'another key', files: { ...good, key: another.key }, at: 'tls.keyFile', says: 'is not the key of' },
-    { name: 'no key', files: { ...good, key: 'none' }, at: 'tls.keyFile', says: 'no unencrypted PEM private key' },
-    { name: 'no certificate', files: { ...good, certificate: 'none' }, at: 'tls.certFile', says: 'no PEM certificate' },
+    { name: 'a mismatched key', files: { ...good, key: another.key }, at: 'tls.keyFile', says: 'does not match' },
+    {
+      name: 'a key file without a key',
+      files: { ...good, key: 'none' },
+      at: 'tls.keyFile',
+      says: 'no unencrypted PEM private key',
+    },
+    {
+      name: 'a certificate file without a certificate',
+      files: { ...good, certificate: 'none' },
+      at: 'tls.certFile',
+      says: 'no PEM certificate',
+    },
     { name: 'an empty file', files: { ...good, certificate: '\n' }, at: 'tls.certFile', says: 'is empty' },
     {
-      name: 'a key for a certificate',
+      name: 'a key in place of the certificate',
       files: { ...good, certificate: good.key },
       at: 'tls.certFile',
       says: 'a PRIVATE KEY',
     },
     {
-      name: 'a chain that is half written',
+      name: 'a truncated chain',
       files: { ...good, certificate: good.certificate + another.certificate.slice(0, 200) },
       at: 'tls.certFile',
-      says: 'half written: see certificate 2',
+      says: 'incomplete: see certificate 2',
     },
     {
-      name: 'a key that everybody can read',
+      name: 'a world-readable key',
       files: good,
       mode: 0o604,
       at: 'tls.keyFile',
-      says: 'readable by everybody',
+      says: 'world-readable',
     },
     { name: 'an expired certificate', files: good, atSeconds: now + 60, at: 'tls.certFile', says: 'has expired' },
-    { name: 'a certificate of tomorrow', files: good, atSeconds: now - 61, at: 'tls.certFile', says: 'not yet valid' },
-  ])('3.12.4 refuses $name', ({ files, mode = 0o600, atSeconds = now, at, says }) => {
+    {
+      name: 'a certificate that is not yet valid',
+      files: good,
+      atSeconds: now - 61,
+      at: 'tls.certFile',
+      says: 'not yet valid',
+    },
+  ])('rejects $name', ({ files, mode = 0o600, atSeconds = now, at, says }) => {
     write(files, mode);
     expect(faultsOf(atSeconds)).toEqual([{ at, message: expect.stringContaining(says) }]);
   });
 
-  test('names the file that is not there', () => {
+  test('names the setting of a missing file', () => {
     rmSync(paths.keyFile);
     expect(faultsOf()).toEqual([{ at: 'tls.keyFile', message: 'cannot be read (ENOENT)' }]);
   });
@@ -119,25 +135,25 @@ describe('readAuthorities()', () => {
     return readAuthorities(paths.certFile, now, 'store.etcd.caFile');
   };
 
-  test('gives a bundle of which some may have expired', () => {
+  test('accepts a bundle in which only some certificates have expired', () => {
     const bundle = `# ours\n${ended.certificate}${good.certificate}`;
     expect(read(bundle)).toBe(`${ended.certificate}${good.certificate}`);
   });
 
   test.each([
-    { name: 'an expired one', text: ended.certificate, says: 'has expired' },
-    { name: 'nothing', text: '', says: 'is empty' },
+    { name: 'a single expired certificate', text: ended.certificate, says: 'has expired' },
+    { name: 'an empty file', text: '', says: 'is empty' },
     { name: 'a key', text: good.key, says: 'has no PEM certificate, but a PRIVATE KEY' },
     {
-      name: 'one that is cut off',
+      name: 'a truncated certificate',
       text: good.certificate + another.certificate.slice(0, 99),
       says: 'see certificate 2',
     },
-  ])('refuses $name', ({ text, says }) => {
+  ])('rejects $name', ({ text, says }) => {
     expect(() => read(text)).toThrow(says);
   });
 
-  test('refuses a folder', () => {
+  test('rejects a directory', () => {
     expect(() => readAuthorities(folder, now, 'store.etcd.caFile')).toThrow(
       'store.etcd.caFile: cannot be read (EISDIR)',
     );
@@ -145,7 +161,7 @@ describe('readAuthorities()', () => {
 });
 
 describe('TlsFiles', () => {
-  test('takes a certificate as soon as it is valid', () => {
+  test('loads a certificate as soon as it becomes valid', () => {
     const files = new TlsFiles(paths);
     write(another);
     expect(() => files.changed(now - 61)).toThrow('not yet valid');
@@ -154,7 +170,7 @@ describe('TlsFiles', () => {
     expect(files.changed(now)).toBeUndefined();
   });
 
-  test('gives new material once after each change', () => {
+  test('returns the new files once after each change', () => {
     const files = new TlsFiles(paths);
     expect(files.changed(now)).toBeUndefined();
     write(another);
@@ -162,10 +178,10 @@ describe('TlsFiles', () => {
     expect(files.changed(now)).toBeUndefined();
   });
 
-  test('3.12.10 reports a bad change once, and takes the next good one', () => {
+  test('reports an invalid change once, and loads the next valid one', () => {
     const files = new TlsFiles(paths);
     write({ ...another, key: good.key });
-    expect(() => files.changed(now)).toThrow('is not the key of tls.certFile');
+    expect(() => files.changed(now)).toThrow('does not match the first certificate in tls.certFile');
     expect(files.changed(now)).toBeUndefined();
     write(another);
     expect(files.changed(now)).toEqual(another);

@@ -1,6 +1,6 @@
 /**
- * Certificate and key files, of the direct listener and for etcd: read, checked, and read again when they change. A pair that does not belong together, is out
- * of date or lies open to everybody is not used.
+ * Reads, validates and reloads the certificate and key files for the listeners and for etcd. It rejects a key that does
+ * not match its certificate or is world-readable, and a certificate outside its validity period.
  * @module
  */
 import { createPrivateKey, X509Certificate } from 'node:crypto';
@@ -9,13 +9,16 @@ import { certificatePem, readPemText, verifyingKeyOf, type SigningKey } from '@l
 import { isMountedSecret } from '@letterlock/protocol';
 import { faultAt, readConfigured } from '../config/faults.ts';
 
-/** What a TLS listener serves. Shape: PEM texts. */
+/** A certificate chain and its private key, as PEM. */
 export interface TlsMaterial {
   readonly certificate: string;
   readonly key: string;
 }
 
-/** TLS takes its key as PEM only. @param chain - DER, leaf first */
+/**
+ * Converts a key and its certificates to PEM, which Node's TLS options require.
+ * @param chain - The DER certificates, leaf first.
+ */
 export function tlsMaterial(key: SigningKey, ...chain: readonly Uint8Array[]): TlsMaterial {
   const certificate = chain.map((der) => certificatePem(der)).join('');
   return { certificate, key: key.keyObject.export({ format: 'pem', type: 'pkcs8' }) };
@@ -28,18 +31,25 @@ export interface TlsFilePaths {
 
 const readableByOthers = 0o004;
 
-/** Reads and checks both files. @param at - the mapping that names them. @throws ConfigError */
+/**
+ * Reads and validates a certificate file and its key file.
+ * @param at - The configuration section that names the files, for error messages.
+ * @throws ConfigError if either file is unusable.
+ */
 export function readTlsFiles(paths: TlsFilePaths, nowSeconds: number, at = 'tls'): TlsMaterial {
-  const certificate = readOne(paths.certFile, `${at}.certFile`);
-  const key = readOne(paths.keyFile, `${at}.keyFile`);
+  const certificate = readPemFile(paths.certFile, `${at}.certFile`);
+  const key = readPemFile(paths.keyFile, `${at}.keyFile`);
   requirePrivate(paths.keyFile, `${at}.keyFile`);
   requirePair(certificate, key, nowSeconds, at);
   return { certificate, key };
 }
 
-/** Reads who may have signed the other end's certificate. Shape: PEM. @throws ConfigError */
+/**
+ * Reads a PEM bundle of CA certificates for verifying a peer.
+ * @throws ConfigError if the file is unreadable or malformed, or if all of its certificates have expired.
+ */
 export function readAuthorities(path: string, nowSeconds: number, at: string): string {
-  const text = readOne(path, at);
+  const text = readPemFile(path, at);
   const certificates = readCertificates(text, at);
   if (certificates.every((each) => hasExpired(each, nowSeconds))) {
     throw faultAt(at, certificates.length > 1 ? 'has only expired certificates' : 'has expired');
@@ -47,29 +57,37 @@ export function readAuthorities(path: string, nowSeconds: number, at: string): s
   return text;
 }
 
-/** When the first certificate of a PEM text ends. @returns Unix time, seconds */
+/** Returns the expiry time of the first certificate in a PEM text, in Unix seconds. */
 export function endOfCertificate(pem: string): number {
   return Math.floor(new X509Certificate(pem).validToDate.getTime() / 1000);
 }
 
-/** Gives new material when the files have changed since the last look. */
+/** Detects changes to a certificate file and its key file between polls. */
 export class TlsFiles {
   readonly #paths: TlsFilePaths;
   readonly #at: string;
   readonly #others: readonly string[];
   #seen: string;
-  /** The last that could not be used: looked at again, since a certificate may only be not yet valid. */
+  /**
+   * The last file state that failed to load. It is retried silently, because the certificate may become valid later.
+   */
   #reported: string | undefined;
 
-  /** @param o - `at`: the mapping that names the files, default `tls`; `others`: files whose change counts too */
-  constructor(paths: TlsFilePaths, o: { readonly at?: string; readonly others?: readonly string[] } = {}) {
+  /**
+   * @param options - `at` is the configuration section that names the files, and defaults to `tls`. A change to any
+   * file in `others` also triggers a reload.
+   */
+  constructor(paths: TlsFilePaths, options: { readonly at?: string; readonly others?: readonly string[] } = {}) {
     this.#paths = paths;
-    this.#at = o.at ?? 'tls';
-    this.#others = o.others ?? [];
+    this.#at = options.at ?? 'tls';
+    this.#others = options.others ?? [];
     this.#seen = this.#signature();
   }
 
-  /** New material, or undefined when nothing has changed. @throws ConfigError when the new files cannot be used (yet); each change is reported once */
+  /**
+   * Returns the new certificate and key, or undefined if the files have not changed.
+   * @throws ConfigError if the new files are unusable. It throws only once per change.
+   */
   changed(nowSeconds: number): TlsMaterial | undefined {
     const signature = this.#signature();
     if (signature === this.#seen) return undefined;
@@ -84,7 +102,9 @@ export class TlsFiles {
     }
   }
 
-  /** Kubernetes replaces mounted files by moving a link, so the file behind the path is what counts. */
+  /**
+   * Identifies the files' current state. Follows symlinks, because Kubernetes updates mounted files by swapping one.
+   */
   #signature(): string {
     return [this.#paths.certFile, this.#paths.keyFile, ...this.#others]
       .map((path) => {
@@ -95,14 +115,15 @@ export class TlsFiles {
   }
 }
 
-function readOne(path: string, at: string): string {
+function readPemFile(path: string, at: string): string {
   return readPemText(readConfigured(path, at));
 }
 
 function requirePrivate(file: string, at: string): void {
-  // Nobody can change the mode of a mounted Secret, which is 0644 by default, and who could read it is in the container.
+  // Allow mounted Secrets: their mode is 0644 by default, the container cannot change it, and only processes in the
+  // container can read them.
   const isPrivate = (statSync(file).mode & readableByOthers) === 0 || isMountedSecret(realpathSync(file));
-  if (!isPrivate) throw faultAt(at, 'is readable by everybody: chmod o= it');
+  if (!isPrivate) throw faultAt(at, 'is world-readable; fix it with "chmod o=" on the file');
 }
 
 function requirePair(certificates: string, keyPem: string, nowSeconds: number, at: string): void {
@@ -111,20 +132,24 @@ function requirePair(certificates: string, keyPem: string, nowSeconds: number, a
   try {
     verifyingKeyOf(certificate.publicKey);
   } catch {
-    throw faultAt(certFile, 'has a certificate of a key that is not acceptable');
+    throw faultAt(certFile, 'has a certificate with an unsupported key type or size');
   }
   if (hasExpired(certificate, nowSeconds)) throw faultAt(certFile, 'has expired');
   if (nowSeconds < certificate.validFromDate.getTime() / 1000) throw faultAt(certFile, 'is not yet valid');
-  let isOfKey: boolean;
+  let isMatch: boolean;
   try {
-    isOfKey = certificate.checkPrivateKey(createPrivateKey(keyPem));
+    isMatch = certificate.checkPrivateKey(createPrivateKey(keyPem));
   } catch {
     throw faultAt(keyFile, 'has no unencrypted PEM private key');
   }
-  if (!isOfKey) throw faultAt(keyFile, `is not the key of ${certFile}, of its first certificate`);
+  if (!isMatch) throw faultAt(keyFile, `does not match the first certificate in ${certFile}`);
 }
 
-/** All of them: TLS passes over what follows a broken one, and then says only that nobody could be verified. @throws ConfigError */
+/**
+ * Parses every certificate in a PEM text. TLS would silently ignore everything after a malformed one, and later report
+ * only a generic verification failure.
+ * @throws ConfigError if there is no certificate or one is malformed.
+ */
 function readCertificates(pem: string, at: string): readonly [X509Certificate, ...X509Certificate[]] {
   const [first, ...more] = pem
     .split(/(?=-----BEGIN CERTIFICATE-----)/)
@@ -138,7 +163,7 @@ function readCertificates(pem: string, at: string): readonly [X509Certificate, .
     try {
       return new X509Certificate(block);
     } catch {
-      throw faultAt(at, `is broken, or only half written: see certificate ${index + 1} in it`);
+      throw faultAt(at, `is corrupt or incomplete: see certificate ${index + 1} in the file`);
     }
   };
   return [read(first, 0), ...more.map((block, index) => read(block, index + 1))];
