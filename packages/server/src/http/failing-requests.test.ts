@@ -43,7 +43,7 @@ test('a defect is answered with the id of its one line in the log, counted, and 
   expect({ status, code, detail }).toEqual({ status: 500, code: 'internal', detail: undefined });
   // The periodic poll for other replicas' changes can meet the same defect, and logs its own line.
   const lines = server.logged
-    .filter((line) => line.includes('a defect') && !line.includes('what other replicas have changed'))
+    .filter((line) => line.includes('a defect') && !line.includes('changes by other replicas'))
     .map((line) => JSON.parse(line) as object);
   expect(lines).toEqual([expect.objectContaining({ level: 'error', requestId: instance!.slice('urn:uuid:'.length) })]);
   const metrics = await (await fetch(`${server.healthOrigin}/metrics`)).text();

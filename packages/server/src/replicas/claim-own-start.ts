@@ -1,6 +1,7 @@
 /**
- * After each unseal writes down that this process has the key, so that nobody is given it in its name; where peers are asked. No unseal waits for it: whoever
- * attests may be away.
+ * After each unseal, stores a record that this process already has the key, so that peers do not give the key to anyone
+ * who impersonates it. This applies only when peers are configured. The unseal does not wait for the record, because
+ * the attestor may be unavailable.
  * @module
  */
 import type { Installation } from '@letterlock/core';
@@ -9,35 +10,39 @@ import type { Logger } from 'pino';
 import { repeat, type RunningTask } from '../process/background.ts';
 
 const everyMilliseconds = 1000;
-/** The kubelet's report of a container that was started again may lag: until then this process passes for the one before. */
-const mostTaken = 15;
+/**
+ * The number of consecutive `taken` results that count as an impersonation. The kubelet can report a container restart
+ * late, and until it does, this process looks like the previous one.
+ */
+const maxTakenResults = 15;
 
-/** To be begun at each unseal. */
-export function keepOwnStart(o: {
+/** Starts the task that stores this replica's start record. Call it after each unseal. */
+export function runOwnStartClaim(options: {
   readonly installation: Pick<Installation, 'claimOwnStart'>;
   readonly log: Logger;
-  /** Default 1 s. */
+  /** The retry interval. Defaults to 1 s. */
   readonly everyMilliseconds?: number;
 }): RunningTask {
-  const { installation, log } = o;
+  const { installation, log } = options;
   let taken = 0;
-  let told: string | undefined;
+  let loggedFailure: string | undefined;
   return repeat({
-    everyMilliseconds: o.everyMilliseconds ?? everyMilliseconds,
+    everyMilliseconds: options.everyMilliseconds ?? everyMilliseconds,
     run: async () => {
       const outcome = await installation.claimOwnStart();
       taken = outcome === 'taken' ? taken + 1 : 0;
-      if (taken > 0 && taken < mostTaken) return undefined;
-      // Nothing can take it back: the key is with somebody who could prove to be this pod.
-      if (outcome === 'taken') log.error('Another process was given the key in the name of this one');
-      else log.info('Wrote down the own start');
+      if (taken > 0 && taken < maxTakenResults) return undefined;
+      // This cannot be undone: the key went to a process that could prove that it was this pod.
+      if (outcome === 'taken') log.error("Another process was given the key under this replica's identity");
+      else log.info("Stored this replica's start record");
       return Infinity;
     },
     onError: (error) => {
       const { code, reason } = isProblemError(error) ? error : { code: 'internal', reason: undefined };
-      const why = `${code} ${reason}`;
-      if (told !== why) log.warn({ code, reason, error }, 'Could not write down the own start yet');
-      told = why;
+      const failure = `${code} ${reason}`;
+      if (loggedFailure !== failure)
+        log.warn({ code, reason, error }, "Could not store this replica's start record; retrying");
+      loggedFailure = failure;
     },
   });
 }

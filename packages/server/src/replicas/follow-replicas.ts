@@ -1,4 +1,8 @@
-/** Follows the other replicas, more than once a second: a seal anywhere is a seal here, and what they changed is forgotten here. @module */
+/**
+ * Polls the store for changes by other replicas, more than once a second. A seal on any replica seals this one, and
+ * other changes invalidate this replica's caches.
+ * @module
+ */
 import {
   forgetChanged,
   forgetEverything,
@@ -20,20 +24,21 @@ export interface FollowReplicasOptions {
 }
 
 /**
- * Counted from the end of the last look. A seal at one replica holds at the others within this time and that of two looks:
- * within a second as long as a look takes less than 150 ms, some fifty times what it takes.
+ * The pause between the end of one poll and the start of the next. A seal reaches the other replicas within this pause
+ * plus two polls. That is under a second if a poll takes less than 150 ms, which is about fifty times its usual
+ * duration.
  */
 const everyMilliseconds = 700;
-/** A look that takes longer has failed. */
-const lookMilliseconds = 2000;
+/** The timeout for one poll. */
+const pollTimeoutMilliseconds = 2000;
 
-/** Follows, sealed or not. */
+/** Starts polling for changes by other replicas. The task runs whether or not this replica is sealed. */
 export function followReplicas({ installation, log }: FollowReplicasOptions): RunningTask {
   let isFollowing = true;
   return repeat({
     everyMilliseconds,
     run: async (stopped) => {
-      const signal = AbortSignal.any([stopped, AbortSignal.timeout(lookMilliseconds)]);
+      const signal = AbortSignal.any([stopped, AbortSignal.timeout(pollTimeoutMilliseconds)]);
       installation.forgetOldShares();
       await installation.followEpoch({ signal });
       const { session } = installation;
@@ -47,12 +52,12 @@ export function followReplicas({ installation, log }: FollowReplicasOptions): Ru
       isFollowing = true;
     },
     onError: (error) => {
-      // Sealed meanwhile: nothing is kept any more.
+      // The replica was sealed during the poll, so it has no caches left to clear.
       if (isProblemError(error) && error.code === 'sealed') return;
       const { session } = installation;
       if (session !== undefined) forgetEverything(session);
-      // Once for each time that the store is away.
-      if (isFollowing) log.error({ error }, 'Could not ask what other replicas have changed');
+      // Log only once per store outage.
+      if (isFollowing) log.error({ error }, 'Could not poll for changes by other replicas');
       isFollowing = false;
     },
   });

@@ -1,4 +1,7 @@
-/** Replicas in Kubernetes on one etcd, attested by the API server: who is unsealed by another one, and who is told why not. @module */
+/**
+ * Tests which replicas their peers unseal in Kubernetes, with a shared etcd and attestation by the API server.
+ * @module
+ */
 import { afterAll, beforeAll, describe, expect, jest, test } from '@jest/globals';
 import { setTimeout as pause } from 'node:timers/promises';
 import { checkpointPaths } from '@letterlock/core';
@@ -88,10 +91,10 @@ async function reasonsOf({ healthOrigin }: TestServer): Promise<readonly string[
   return answer.reasons ?? [];
 }
 
-async function until(what: string, isSo: () => Promise<boolean> | boolean): Promise<void> {
+async function until(what: string, condition: () => Promise<boolean> | boolean): Promise<void> {
   const deadline = performance.now() + 30_000;
-  while (!(await isSo())) {
-    if (performance.now() > deadline) throw new Error(`It did not become so: ${what}`);
+  while (!(await condition())) {
+    if (performance.now() > deadline) throw new Error(`Timed out waiting until ${what}`);
     await pause(50);
   }
 }
@@ -107,9 +110,9 @@ const eventsOf = (name: string): readonly unknown[] =>
     .map(({ body }) => body as { readonly involvedObject: { readonly name: string } })
     .filter(({ involvedObject }) => involvedObject.name === name);
 
-/** Each test goes on where the one before ended. */
+/** Each test continues from the state that the previous one left. */
 describe('replicas in Kubernetes', () => {
-  test('an admin is shown a token about the very boot keys of the process', async () => {
+  test("show an admin a token that is bound to the process's boot keys", async () => {
     const [server] = [running.get(0)!];
     const { token, boot } = await unsealStatusOf(server, admins[0]!);
     expect(cluster.witness.tokens.get(token!)).toMatchObject({
@@ -118,15 +121,17 @@ describe('replicas in Kubernetes', () => {
     });
   });
 
-  test('one with a listed image comes up unsealed', async () => {
+  test('unseal a new replica whose image is on the allowlist', async () => {
     const server = await start(1);
     await until('it is unsealed', async () => (await reasonsOf(server)).length === 0);
     expect(server.logged.join('\n')).toContain('Unsealed by a peer');
   });
 
-  test('who has stolen the API token of one that admins have unsealed is given nothing in its name', async () => {
+  test('deny the key to a caller with the stolen API token of a replica that admins unsealed', async () => {
     const first = running.get(0)!;
-    await until('it has written down its start', () => first.logged.join('\n').includes('Wrote down the own start'));
+    await until('it has stored its start record', () =>
+      first.logged.join('\n').includes("Stored this replica's start record"),
+    );
     const key = generateSigningKey();
     const enc = generateOpeningKey();
     const boot = bootFingerprint(key.thumbprint, publicOfOpening(enc).thumbprint);
@@ -147,12 +152,12 @@ describe('replicas in Kubernetes', () => {
     expect(first.logged.join('\n')).toContain('peer_start_granted');
   });
 
-  test('one with another image stays sealed, and its log, its probe and an event at its pod say why', async () => {
+  test('leave a replica with an unlisted image sealed, and explain why in its log, readiness probe and pod events', async () => {
     cluster.put(withImage(serverPod(2), unlisted));
     const server = await start(2);
     await until('it says why', async () => (await reasonsOf(server)).includes('image_not_listed'));
     expect(await reasonsOf(server)).toEqual(['sealed', 'image_not_listed']);
-    expect(server.logged.join('\n')).toContain('The image of this replica is not listed');
+    expect(server.logged.join('\n')).toContain('The image of this replica is not on the allowlist');
     const [event] = eventsOf('letterlock-server-2');
     expect(event).toMatchObject({
       type: 'Warning',
@@ -164,7 +169,7 @@ describe('replicas in Kubernetes', () => {
     expect(await reasonsOf(running.get(0)!)).toEqual([]);
   });
 
-  test('and is unsealed once the admins have listed it, without a restart', async () => {
+  test('unseal that replica without a restart once admins add its image to the allowlist', async () => {
     const first = running.get(0)!;
     const client = await first.connect();
     const images = [serverImage, unlisted];
@@ -175,7 +180,7 @@ describe('replicas in Kubernetes', () => {
     await until('it is unsealed', async () => (await reasonsOf(running.get(2)!)).length === 0);
   });
 
-  test('a pod of another StatefulSet is none of them', async () => {
+  test('refuse to unseal a pod of another StatefulSet', async () => {
     const pod = serverPod(2);
     const [owner] = pod.metadata.ownerReferences;
     const uid = '0b9d8f3e-61c2-4d0e-9a55-2f6f0c7b1a99';
@@ -187,7 +192,7 @@ describe('replicas in Kubernetes', () => {
     expect(running.get(0)!.logged.join('\n')).toContain('attestation_owner');
   });
 
-  test('on an older store one that starts again is unsealed by nobody, also where revisions went on', async () => {
+  test('refuse to unseal a restarted replica after a store rollback, even if revisions have advanced', async () => {
     await running.get(2)!.close();
     const pod = serverPod(2);
     const [container] = pod.status.containerStatuses;

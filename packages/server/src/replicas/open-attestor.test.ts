@@ -27,7 +27,7 @@ function open(path = keyFile): ReturnType<typeof openAttestor> {
   return openAttestor({ attest, kubernetes: undefined, trustDomain: 'test.example' }, systemClock, undefined);
 }
 
-/** The attestor of the process in a pod. */
+/** Opens the attestor of the server pod with this ordinal. */
 function inPod(ordinal: number, api: ApiClient | undefined): ReturnType<typeof openAttestor> {
   const { namespace, name } = serverPod(ordinal).metadata;
   const kubernetes = { namespace, pod: name } as KubernetesConfig;
@@ -41,19 +41,19 @@ describeAttestorContract('openAttestor() in Kubernetes', () => {
 });
 
 describe('openAttestor()', () => {
-  test('attests with the key of the file, whose fingerprint is pinned', async () => {
+  test('attests with the key file when its fingerprint is pinned', async () => {
     const attestor = open()!;
     const boot = hash43('boot');
     const attested = await attestor.verify({ boot, token: await attestor.present(boot) });
     expect(attested.instance).toBe(`static:${identity.thumbprint}`);
   });
 
-  test('is not there where nothing is configured', () => {
+  test('returns undefined when attestation is not configured', () => {
     const config = { attest: undefined, kubernetes: undefined, trustDomain: 'test.example' };
     expect(openAttestor(config, systemClock, undefined)).toBeUndefined();
   });
 
-  test('in Kubernetes attests by the API server of the configuration, and says which pod it is', async () => {
+  test('attests through the API server in Kubernetes, and identifies the pod', async () => {
     const { api, witness } = serverPodsApi(serverPod(0), serverPod(1));
     const boot = hash43('boot');
     const token = await inPod(1, api)!.present(boot);
@@ -66,21 +66,21 @@ describe('openAttestor()', () => {
     });
   });
 
-  test('in Kubernetes does nothing without an API server', () => {
+  test('throws in Kubernetes when there is no API client', () => {
     expect(() => inPod(0, undefined)).toThrow(TypeError);
   });
 
   test.each([
-    { name: 'no file', change: () => rmSync(keyFile), says: 'cannot be read (ENOENT)' },
-    { name: 'a file that everybody can read', change: () => chmodSync(keyFile, 0o644), says: 'readable by everybody' },
+    { name: 'a missing key file', change: () => rmSync(keyFile), says: 'cannot be read (ENOENT)' },
+    { name: 'a world-readable key file', change: () => chmodSync(keyFile, 0o644), says: 'world-readable' },
     { name: 'a file without a key', change: () => writeFileSync(keyFile, 'x'), says: 'no unencrypted PEM private key' },
     {
-      name: 'a key that does not sign',
+      name: 'a key that cannot sign',
       change: () =>
         writeFileSync(keyFile, generateOpeningKey('X25519').keyObject.export({ format: 'pem', type: 'pkcs8' })),
       says: 'no unencrypted PEM private key',
     },
-  ])('refuses $name', ({ change, says }) => {
+  ])('rejects $name', ({ change, says }) => {
     change();
     expect(() => open()).toThrow(
       expect.objectContaining({

@@ -1,6 +1,7 @@
 /**
- * Opens the configured attestation: the API server of Kubernetes, or outside of it a key file of this replica and the pinned fingerprints of all. A key file
- * that everybody can read is refused.
+ * Creates the attestor with which replicas prove their identity to each other. In Kubernetes it uses the API server.
+ * Elsewhere it uses this replica's key file, which must not be world-readable, and the pinned fingerprints of all
+ * replicas.
  * @module
  */
 import { createPrivateKey } from 'node:crypto';
@@ -15,7 +16,11 @@ import { createWitness } from '../kube/witness.ts';
 const at = 'attest.static.keyFile';
 const readableByOthers = 0o004;
 
-/** @param api - where Kubernetes is configured. @returns undefined where nothing is configured. @throws ConfigError */
+/**
+ * Creates the configured attestor, or returns undefined if attestation is not configured.
+ * @param api - The Kubernetes API client, which Kubernetes attestation requires.
+ * @throws ConfigError if the static key file is unusable.
+ */
 export function openAttestor(
   { attest, kubernetes, trustDomain }: Pick<Config, 'attest' | 'kubernetes' | 'trustDomain'>,
   clock: MachineClock,
@@ -23,7 +28,8 @@ export function openAttestor(
 ): BootAttestor | undefined {
   if (attest === undefined) return undefined;
   if (attest.kubernetes !== undefined) {
-    if (api === undefined || kubernetes === undefined) throw new TypeError('Attestation needs the API server');
+    if (api === undefined || kubernetes === undefined)
+      throw new TypeError('Kubernetes attestation requires access to the API server');
     const { namespace, pod } = kubernetes;
     const { container } = attest.kubernetes;
     return createKubernetesAttestor({ witness: createWitness(api), trustDomain, clock, namespace, pod, container });
@@ -34,10 +40,11 @@ export function openAttestor(
 
 function readIdentity(path: string): SigningKey {
   const pem = readConfigured(path, at);
-  if ((statSync(path).mode & readableByOthers) !== 0) throw faultAt(at, 'is readable by everybody: chmod o= it');
+  if ((statSync(path).mode & readableByOthers) !== 0)
+    throw faultAt(at, 'is world-readable; fix it with "chmod o=" on the file');
   try {
     return signingKeyOf(createPrivateKey(pem));
   } catch {
-    throw faultAt(at, 'has no unencrypted PEM private key that signs');
+    throw faultAt(at, 'has no unencrypted PEM private key that can sign');
   }
 }

@@ -1,4 +1,8 @@
-/** Replicas as processes on a real etcd: one that is killed comes back unsealed without an admin, unless somebody sealed on purpose. @module */
+/**
+ * Runs replicas as processes on a real etcd. A killed replica is unsealed again by its peers, unless an admin sealed
+ * the service.
+ * @module
+ */
 import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
@@ -34,7 +38,7 @@ let etcd: EtcdServer;
 let settings: EtcdSettings;
 const replicas = new Map<Name, Replica>();
 
-/** One replica: its place stays the same over its starts. */
+/** One replica, whose ports and identity stay the same across restarts. */
 class Replica {
   readonly identity = generateSigningKey();
   readonly direct: number;
@@ -57,9 +61,9 @@ class Replica {
       { stdio: ['ignore', 'pipe', 'pipe'], env: {} },
     );
     this.#child = child;
-    const keep = (chunk: Buffer): void => void (this.output += chunk.toString('utf8'));
-    child.stdout.on('data', keep);
-    child.stderr.on('data', keep);
+    const collect = (chunk: Buffer): void => void (this.output += chunk.toString('utf8'));
+    child.stdout.on('data', collect);
+    child.stderr.on('data', collect);
     await until(`${this.direct} listens`, () => this.output.includes('"msg":"Listening"') || child.exitCode !== null);
     if (child.exitCode !== null) throw new Error(`It did not start: ${this.output}`);
   }
@@ -73,7 +77,7 @@ class Replica {
     await exited;
   }
 
-  /** What the helpers of tests need of a server. */
+  /** The part of `TestServer` that the test helpers use. */
   get server(): TestServer {
     const connect = (): Promise<TestClient> => TestClient.connect(`https://127.0.0.1:${this.direct}`);
     return { connect } as unknown as TestServer;
@@ -90,7 +94,7 @@ class Replica {
     return (JSON.parse(body) as { readonly state: string }).state;
   }
 
-  /** Value of one series of its metrics. */
+  /** Returns the value of one metric series. */
   async metric(series: string): Promise<number | undefined> {
     const text = await (await fetch(`http://127.0.0.1:${this.health}/metrics`)).text();
     const line = text.split('\n').find((each) => each.startsWith(`${series} `));
@@ -109,7 +113,7 @@ class Replica {
 async function until(what: string, isTrue: () => boolean | Promise<boolean>): Promise<void> {
   const since = performance.now();
   while (!(await isTrue())) {
-    if (performance.now() - since > 30_000) throw new Error(`It never came to this: ${what}`);
+    if (performance.now() - since > 30_000) throw new Error(`Timed out waiting until ${what}`);
     await pause(50);
   }
 }
@@ -135,7 +139,7 @@ async function start(name: Name): Promise<void> {
     identities: [writer, reader].map(({ keyset }) => keyset).join(','),
     grants: JSON.stringify([{ who: writer.id, verbs: ['wrap'], path: 'team-a' }]),
     'attest-static-key-file': file(`${name}.key`, identity.keyObject.export({ format: 'pem', type: 'pkcs8' })),
-    // The stranger would believe the others, but nobody has pinned it.
+    // The stranger trusts the other replicas, but they have not pinned its fingerprint.
     'attest-static-fingerprints': (['a', 'b'] as const).map((each) => replica(each).identity.thumbprint).join(','),
     peers: (['a', 'b'] as const).map((each) => `127.0.0.1:${replica(each).grpc}`).join(','),
   };
@@ -172,9 +176,9 @@ afterAll(async () => {
   rmSync(folder, { recursive: true, force: true });
 });
 
-/** Each test goes on where the one before ended. */
+/** Each test continues from the state that the previous one left. */
 describe('replicas as processes', () => {
-  test('a second one comes up unsealed without an admin, and serves', async () => {
+  test('unseal a second replica without an admin, which then serves requests', async () => {
     await start('b');
     await until('b is unsealed', async () => (await replica('b').state()) === 'unsealed');
     expect(await replica('b').wrap()).toBe(201);
@@ -184,7 +188,7 @@ describe('replicas as processes', () => {
     expect(await replica('b').metric('letterlock_peer_asked_total{outcome="unsealed"}')).toBe(1);
   });
 
-  test('and again after kill -9, also when it is the other one', async () => {
+  test('unseal each other after either one is killed and restarted', async () => {
     for (const name of ['b', 'a'] as const) {
       await replica(name).kill();
       await start(name);
@@ -193,7 +197,7 @@ describe('replicas as processes', () => {
     }
   });
 
-  test('one whose static identity nobody has pinned stays sealed', async () => {
+  test('refuse to unseal a replica whose static identity is not pinned', async () => {
     await start('stranger');
     await until('it was refused', () => replica('stranger').output.includes('"reason":"peer_refused"'));
     expect(await replica('stranger').state()).toBe('sealed');
@@ -204,21 +208,21 @@ describe('replicas as processes', () => {
     await replica('stranger').kill();
   });
 
-  test('after a seal on purpose all stay sealed, restarted or not', async () => {
+  test('stay sealed after an admin seals the service, even after a restart', async () => {
     const client = await replica('a').server.connect();
     const sealed = await apply(replica('a').server, client, { op: 'seal', args: {} }, admins[0]);
     client.close();
     expect(sealed).toMatchObject({ status: 200 });
-    await until('b has heard', async () => (await replica('b').state()) === 'sealed');
+    await until('b is sealed', async () => (await replica('b').state()) === 'sealed');
     await replica('b').kill();
     await start('b');
-    // It has asked both, and both have said no.
+    // Wait until both peers have refused.
     await until('b was refused', () => replica('b').output.split('A peer did not unseal').length > 2);
     await pause(2500);
     expect(await Promise.all([replica('a').state(), replica('b').state()])).toEqual(['sealed', 'sealed']);
   });
 
-  test('an admin at one of them is enough for all', async () => {
+  test('all unseal when an admin unseals one of them', async () => {
     expect(await giveShare(replica('b').server, admins[1]!)).toMatchObject({ status: 200 });
     await until('a is unsealed', async () => (await replica('a').state()) === 'unsealed');
     expect(await replica('a').wrap()).toBe(201);

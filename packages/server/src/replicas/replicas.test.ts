@@ -20,14 +20,14 @@ import {
 
 jest.setTimeout(180_000);
 
-/** A change holds everywhere about a second later; the rest is for a busy machine. */
-const mostMilliseconds = 2500;
+/** A change reaches every replica in about a second. The rest is a margin for a busy machine. */
+const maxMilliseconds = 2500;
 const admins = ['alice', 'bob'].map((name) => createAdmin(name));
 const [writer, reader, other] = [createIdentity(), createIdentity(), createIdentity()];
 let etcd: EtcdServer;
 let settings: EtcdSettings;
 let replicas: readonly [TestServer, TestServer];
-/** Whether the second one can ask what others have changed; all else it can. */
+/** Whether the second replica's polls for changes fail. Its other store calls still work. */
 let isCutOff = false;
 
 beforeAll(async () => {
@@ -59,7 +59,7 @@ afterAll(async () => {
   await etcd.close();
 });
 
-/** What has changed is the only thing that is listed here. */
+/** Fails prefix reads while `isCutOff` is set. In these tests, only the poll for changes reads by prefix. */
 function withoutNews(store: Store): Store {
   return {
     range: (request, options) =>
@@ -98,7 +98,7 @@ async function operate(server: TestServer, body: Parameters<typeof apply>[2]): P
   expect(answer).toMatchObject({ status: 200 });
 }
 
-/** Asks again and again. @returns milliseconds until the answer was the wanted one */
+/** Polls until `ask` returns the wanted value, and returns the elapsed milliseconds. */
 async function becomes(wanted: string, ask: () => Promise<string>): Promise<number> {
   const since = performance.now();
   while ((await ask()) !== wanted) {
@@ -109,35 +109,35 @@ async function becomes(wanted: string, ask: () => Promise<string>): Promise<numb
 }
 
 describe('two replicas on one etcd', () => {
-  test('a grant deleted at one stops working at the other, and no other grant does', async () => {
+  test('stop honouring a grant that the other replica deleted, and still honour other grants', async () => {
     const [first, second] = replicas;
     expect(await wrapAt(second)).toBe('201');
     await operate(first, { op: 'grant.delete', args: { who: writer.id, path: 'team-a' } });
-    expect(await becomes('denied', () => wrapAt(second))).toBeLessThan(mostMilliseconds);
+    expect(await becomes('denied', () => wrapAt(second))).toBeLessThan(maxMilliseconds);
     expect(await wrapAt(second, other)).toBe('201');
     await operate(second, { op: 'grant.put', args: { who: writer.id, path: 'team-a', verbs: ['wrap'] } });
-    expect(await becomes('201', () => wrapAt(first))).toBeLessThan(mostMilliseconds);
+    expect(await becomes('201', () => wrapAt(first))).toBeLessThan(maxMilliseconds);
   });
 
-  test('one that cannot ask what has changed remembers nothing', async () => {
+  test('use no cached grants while they cannot poll for changes', async () => {
     const [first, second] = replicas;
-    expect(await becomes('201', () => wrapAt(second))).toBeLessThan(mostMilliseconds);
+    expect(await becomes('201', () => wrapAt(second))).toBeLessThan(maxMilliseconds);
     isCutOff = true;
     await operate(first, { op: 'grant.delete', args: { who: writer.id, path: 'team-a' } });
-    expect(await becomes('denied', () => wrapAt(second))).toBeLessThan(mostMilliseconds);
+    expect(await becomes('denied', () => wrapAt(second))).toBeLessThan(maxMilliseconds);
     isCutOff = false;
     await operate(first, { op: 'grant.put', args: { who: writer.id, path: 'team-a', verbs: ['wrap'] } });
-    expect(await becomes('201', () => wrapAt(second))).toBeLessThan(mostMilliseconds);
+    expect(await becomes('201', () => wrapAt(second))).toBeLessThan(maxMilliseconds);
   });
 
-  test('an identity revoked at one is refused at the other', async () => {
+  test('reject an identity that the other replica revoked', async () => {
     const [first, second] = replicas;
     expect(await wrapAt(second)).toBe('201');
     await operate(first, { op: 'identity.revoke', args: { id: writer.id } });
-    expect(await becomes('bad_proof', () => wrapAt(second))).toBeLessThan(mostMilliseconds);
+    expect(await becomes('bad_proof', () => wrapAt(second))).toBeLessThan(maxMilliseconds);
   });
 
-  test('the first one noticed the second', () => {
+  test('log when the other replica is unsealed', () => {
     expect(replicas[0].logged.join('\n')).toContain('Another replica was unsealed');
   });
 });

@@ -1,4 +1,7 @@
-/** Asks the other replicas to unseal this one, again and again while it is sealed. Admins can unseal it all the while. @module */
+/**
+ * Repeatedly asks the other replicas to unseal this one while it is sealed. Admins can still unseal it at any time.
+ * @module
+ */
 import type { AskPeer } from '@letterlock/core';
 import { isProblemError } from '@letterlock/protocol';
 import { createPeerClient } from '../grpc/peer-client.ts';
@@ -12,20 +15,22 @@ interface Peer {
 }
 
 export interface AskedPeers {
-  /** Whether a peer has said, in the last round of questions, that the image of this replica is not listed. */
+  /**
+   * Returns whether, in the last round of requests, a peer replied that this replica's image is not on the allowlist.
+   */
   readonly isImageUnlisted: () => boolean;
   readonly stop: () => Promise<void>;
 }
 
-const soonMilliseconds = 50;
-const againMilliseconds = 2000;
-/** Each question that is refused is in the audit trail, and people are slower than two seconds. */
-const unlistedMilliseconds = 10_000;
+const firstAttemptMilliseconds = 50;
+const retryMilliseconds = 2000;
+/** A longer retry interval for an unlisted image: every refusal adds an audit record, and the fix needs a person. */
+const unlistedRetryMilliseconds = 10_000;
 const unlisted = 'image_not_listed';
 const fix =
-  'k admins sign "letterlock quorum images DIGEST --file images.signed" with its digest, or unseal it by hand';
+  'A quorum of admins must sign "letterlock quorum images DIGEST --file images.signed" with this image\'s digest, or unseal this replica manually';
 
-/** Starts asking those of the configuration. @returns undefined where there are none */
+/** Starts asking the configured peers to unseal this replica. Returns undefined if there are no peers. */
 export function unsealByPeers({
   config,
   certificates,
@@ -38,33 +43,33 @@ export function unsealByPeers({
     address,
     ask: createPeerClient({ address, ...certificates.boot }),
   }));
-  /** Why each one did not, as it was last logged. */
-  const told = new Map<string, string>();
+  /** The last logged failure for each peer, so that repeats are not logged. */
+  const loggedFailures = new Map<string, string>();
   let isImageUnlisted = false;
 
-  /** @returns the code of its refusal; undefined once unsealed */
+  /** Asks one peer. Returns the error code if it fails, or undefined if this replica is now unsealed. */
   async function ask({ address, ask: askPeer }: Peer): Promise<string | undefined> {
     try {
       await installation.unsealByPeer(askPeer);
       metrics.peerAsked('unsealed');
       log.info({ peer: address }, 'Unsealed by a peer');
-      told.clear();
+      loggedFailures.clear();
       return undefined;
     } catch (error) {
       metrics.peerAsked('failed');
       const { code, reason } = isProblemError(error) ? error : { code: 'internal', reason: undefined };
-      const why = `${code} ${reason}`;
-      if (told.get(address) !== why) {
-        log.warn({ peer: address, code, reason, error }, 'A peer did not unseal');
-        if (code === unlisted) log.error({ peer: address, fix }, 'The image of this replica is not listed');
+      const failure = `${code} ${reason}`;
+      if (loggedFailures.get(address) !== failure) {
+        log.warn({ peer: address, code, reason, error }, 'A peer did not unseal this replica');
+        if (code === unlisted) log.error({ peer: address, fix }, 'The image of this replica is not on the allowlist');
       }
-      told.set(address, why);
+      loggedFailures.set(address, failure);
       return code;
     }
   }
 
   const stop = repeat({
-    everyMilliseconds: soonMilliseconds,
+    everyMilliseconds: firstAttemptMilliseconds,
     run: async (signal) => {
       const refusals: (string | undefined)[] = [];
       for (const peer of peers) {
@@ -72,9 +77,9 @@ export function unsealByPeers({
         refusals.push(await ask(peer));
       }
       isImageUnlisted = refusals.includes(unlisted);
-      return isImageUnlisted ? unlistedMilliseconds : againMilliseconds;
+      return isImageUnlisted ? unlistedRetryMilliseconds : retryMilliseconds;
     },
-    onError: (error) => log.error({ error }, 'Could not ask the peers'),
+    onError: (error) => log.error({ error }, 'Could not ask the peers to unseal this replica'),
   });
   return { isImageUnlisted: () => isImageUnlisted, stop };
 }

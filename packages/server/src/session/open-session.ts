@@ -4,7 +4,7 @@ import type { RunningAudit } from '../audit/run-audit.ts';
 import type { UnsealedServices } from '../http/ports.ts';
 import type { KeptClock } from '../process/keep-clock.ts';
 import type { ServerParts } from '../process/server-parts.ts';
-import { keepOwnStart } from '../replicas/claim-own-start.ts';
+import { runOwnStartClaim } from '../replicas/claim-own-start.ts';
 import type { KubernetesPorts } from '../workloads/kubernetes-ports.ts';
 import { openWorkloads } from '../workloads/open-workloads.ts';
 import { runInitialState } from './initial-state.ts';
@@ -47,7 +47,7 @@ export function openSession(keys: Unsealed, server: ServerProcess): Session {
   const initial = runInitialState({ config, store, barrier, log, ...services });
   begin(initial.stop);
   begin(runSweeper({ session: services, installation, metrics, log }));
-  if (config.peers.length > 0) begin(keepOwnStart({ installation, log }));
+  if (config.peers.length > 0) begin(runOwnStartClaim({ installation, log }));
   begun.use(server.audit.open(keys));
   void server.keptClock.look();
   log.info({ inst, generation }, 'Unsealed');
