@@ -144,7 +144,7 @@ describe('letterlock server', () => {
       .replace('--store memory', etcd);
     const child = startCli(words(command), { home });
     const ended = finish(child);
-    await logged(child.stdout!, 'asks again until it comes');
+    await logged(child.stdout!, 'Got no answer from etcd; retrying');
     child.kill('SIGTERM');
     expect(await ended).toMatchObject({ status: 0, stderr: '' });
     silent.close();

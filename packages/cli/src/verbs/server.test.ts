@@ -69,7 +69,7 @@ describe('letterlock server', () => {
     const { status, stdout } = await ended;
 
     expect(status).toBe(0);
-    expect(stdout).toContain('Stopped before a sink took all lines');
+    expect(stdout).toContain('Stopped before an audit sink received all lines');
   });
 
   test('stops when it is told to although the disk of its log is full', async () => {

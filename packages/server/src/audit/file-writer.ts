@@ -1,32 +1,36 @@
 /**
- * Writes audit lines to a file, with one fdatasync for each batch. No half line stays behind, and a file that holds anything but audit lines is refused.
+ * Appends audit lines to a file, with one fdatasync per batch. It removes partly written lines, and refuses to truncate
+ * a file that does not look like an audit log.
  * @module
  */
 import {
   closeSync,
   constants,
-  fdatasync as fdatasyncOf,
+  fdatasync as fdatasyncCallback,
   fstatSync,
   ftruncateSync,
   openSync,
   readSync,
   statSync,
-  write as writeOf,
+  write as writeCallback,
 } from 'node:fs';
 import { promisify } from 'node:util';
 import { joinLines, type LineWriter } from './line-writer.ts';
 
-const write = promisify(writeOf);
-const fdatasync = promisify(fdatasyncOf);
+const write = promisify(writeCallback);
+const fdatasync = promisify(fdatasyncCallback);
 
-const onlyOwner = 0o600;
-/** More than a line can have. */
-const longestLineBytes = 65_536;
+const ownerOnlyMode = 0o600;
+/** An upper bound on the length of an audit line. */
+const maxLineBytes = 65_536;
 const lineEnd = 0x0a;
-const lineBegin = '{"';
+const linePrefix = '{"';
 
-/** @throws the system's error when the file cannot be written, TypeError when it is not one of lines */
-export function fileWriter(path: string): LineWriter {
+/**
+ * Opens a file as an audit sink, and creates it if necessary.
+ * @throws The system error if the file cannot be written, or TypeError if it does not look like an audit log.
+ */
+export function createFileWriter(path: string): LineWriter {
   let descriptor = openLines(path);
   let isWriting = false;
   return {
@@ -39,7 +43,7 @@ export function fileWriter(path: string): LineWriter {
         await writeAll(descriptor, Buffer.from(joinLines(lines), 'utf8'));
         await fdatasync(descriptor);
       } catch (error) {
-        // Whatever was written of the batch comes again.
+        // Undo the partial write, because the whole batch will be retried.
         ftruncateSync(descriptor, size);
         throw error;
       } finally {
@@ -47,7 +51,7 @@ export function fileWriter(path: string): LineWriter {
       }
     },
     reopen() {
-      // The batch under way stays whole in the old file; the next one looks for itself.
+      // A batch in flight finishes in the old file. The next write checks for rotation itself.
       if (!isWriting) descriptor = reopenIfMoved(path, descriptor);
     },
     close: async () => closeSync(descriptor),
@@ -60,9 +64,9 @@ async function writeAll(descriptor: number, bytes: Buffer): Promise<void> {
 }
 
 function openLines(path: string): number {
-  const descriptor = openSync(path, constants.O_RDWR | constants.O_APPEND | constants.O_CREAT, onlyOwner);
+  const descriptor = openSync(path, constants.O_RDWR | constants.O_APPEND | constants.O_CREAT, ownerOnlyMode);
   try {
-    dropHalfLine(descriptor);
+    dropPartialLine(descriptor);
   } catch (error) {
     closeSync(descriptor);
     throw error;
@@ -70,21 +74,21 @@ function openLines(path: string): number {
   return descriptor;
 }
 
-/** A process that ended while it wrote leaves half a line, whose record the store has. */
-function dropHalfLine(descriptor: number): void {
+/** Removes the incomplete last line that a crash can leave behind. Its record is still in the store. */
+function dropPartialLine(descriptor: number): void {
   const stat = fstatSync(descriptor);
   if (!stat.isFile()) throw new TypeError('expected a regular file');
-  const tail = Buffer.alloc(Math.min(stat.size, longestLineBytes));
+  const tail = Buffer.alloc(Math.min(stat.size, maxLineBytes));
   readSync(descriptor, tail, 0, tail.length, stat.size - tail.length);
   if (tail.length === 0 || tail.at(-1) === lineEnd) return;
   const begin = tail.lastIndexOf(lineEnd) + 1;
-  const isWhole = begin > 0 || stat.size <= longestLineBytes;
-  const half = tail.subarray(begin, begin + lineBegin.length).toString('latin1');
-  if (!isWhole || !lineBegin.startsWith(half)) throw new TypeError('expected a file of audit lines');
+  const isWhole = begin > 0 || stat.size <= maxLineBytes;
+  const half = tail.subarray(begin, begin + linePrefix.length).toString('latin1');
+  if (!isWhole || !linePrefix.startsWith(half)) throw new TypeError('expected a file of audit lines');
   ftruncateSync(descriptor, stat.size - tail.length + begin);
 }
 
-/** Rotation by renaming: the next batch goes to a new file under the old name. */
+/** Supports log rotation: if the file was renamed, opens a new one at the original path. */
 function reopenIfMoved(path: string, descriptor: number): number {
   const open = fstatSync(descriptor);
   const found = statSync(path, { throwIfNoEntry: false });

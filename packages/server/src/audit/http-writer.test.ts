@@ -4,11 +4,11 @@ import { createServer as createSecureServer } from 'node:https';
 import { connect, type AddressInfo } from 'node:net';
 import { inspect } from 'node:util';
 import { createCertificate } from '../etcd/testing/etcd-server.ts';
-import { httpWriter } from './http-writer.ts';
+import { createHttpWriter } from './http-writer.ts';
 
 const never = new AbortController().signal;
 
-describe('httpWriter()', () => {
+describe('createHttpWriter()', () => {
   let server: Server;
   let url: string;
   let status = 200;
@@ -21,7 +21,7 @@ describe('httpWriter()', () => {
       request.on('data', (chunk: Buffer) => (body += chunk.toString('utf8')));
       request.on('end', () => {
         received.push({ path: request.url, type: request.headers['content-type'], body });
-        // 0: never answers.
+        // Status 0 means that the collector never responds.
         if (request.url === '/elsewhere') response.writeHead(200).end();
         else if (status !== 0) response.writeHead(status, status === 302 ? { location: '/elsewhere' } : {}).end();
       });
@@ -37,25 +37,25 @@ describe('httpWriter()', () => {
   });
 
   test('posts a batch as JSON lines', async () => {
-    await httpWriter(url).write(['{"a":1}', '{"a":"é"}'], never);
+    await createHttpWriter(url).write(['{"a":1}', '{"a":"é"}'], never);
     expect(received).toEqual([{ path: '/audit', type: 'application/x-ndjson', body: '{"a":1}\n{"a":"é"}\n' }]);
   });
 
-  test.each([500, 404, 302])('fails when the collector answers %i', async (answer) => {
+  test.each([500, 404, 302])('fails when the collector responds with %i', async (answer) => {
     status = answer;
-    await expect(httpWriter(url).write(['{"a":1}'], never)).rejects.toThrow(`The collector answered ${answer}`);
+    await expect(createHttpWriter(url).write(['{"a":1}'], never)).rejects.toThrow(`responded with HTTP ${answer}`);
     expect(received.some(({ path: asked }) => asked === '/elsewhere')).toBe(false);
   });
 
   test('fails at the deadline', async () => {
     status = 0;
-    await expect(httpWriter(url).write(['{"a":1}'], AbortSignal.timeout(20))).rejects.toThrow(
+    await expect(createHttpWriter(url).write(['{"a":1}'], AbortSignal.timeout(20))).rejects.toThrow(
       expect.objectContaining({ name: 'TimeoutError' }),
     );
   });
 });
 
-describe('httpWriter() with TLS', () => {
+describe('createHttpWriter() with TLS', () => {
   const [own, other] = [createCertificate(['localhost', '127.0.0.2']), createCertificate(['localhost'])];
   let bodies: string[];
 
@@ -76,32 +76,44 @@ describe('httpWriter() with TLS', () => {
   }
 
   test.each([
-    { name: 'its authority is given', ca: own.certificate, least: '1.3', speaks: 'TLSv1.3', code: undefined },
-    { name: 'it has TLS 1.2 only, and may', ca: own.certificate, least: '1.2', speaks: 'TLSv1.2', code: undefined },
     {
-      name: 'it has TLS 1.2 only, and may not',
+      name: "sends lines when the collector's CA is configured",
+      ca: own.certificate,
+      least: '1.3',
+      speaks: 'TLSv1.3',
+      code: undefined,
+    },
+    {
+      name: 'sends lines to a TLS 1.2 collector when TLS 1.2 is allowed',
+      ca: own.certificate,
+      least: '1.2',
+      speaks: 'TLSv1.2',
+      code: undefined,
+    },
+    {
+      name: 'sends nothing to a TLS 1.2 collector when TLS 1.3 is required',
       ca: own.certificate,
       least: '1.3',
       speaks: 'TLSv1.2',
       code: 'EPROTO',
     },
     {
-      name: 'another authority is given',
+      name: 'sends nothing when a different CA is configured',
       ca: other.certificate,
       least: '1.3',
       speaks: 'TLSv1.3',
       code: 'DEPTH_ZERO_SELF_SIGNED_CERT',
     },
     {
-      name: 'only the public ones count',
+      name: 'sends nothing to a self-signed collector when only public CAs are trusted',
       ca: undefined,
       least: '1.3',
       speaks: 'TLSv1.3',
       code: 'DEPTH_ZERO_SELF_SIGNED_CERT',
     },
-  ] as const)('a collector gets lines or nothing where $name', async ({ ca, least, speaks, code }) => {
+  ] as const)('$name', async ({ ca, least, speaks, code }) => {
     await withCollector(speaks, async (url) => {
-      const writer = httpWriter(url, { authorities: () => ca, least });
+      const writer = createHttpWriter(url, { authorities: () => ca, least });
       const failure = await writer.write(['{"a":1}'], never).catch((error: unknown) => error);
       expect((failure as { readonly code?: string } | undefined)?.code).toBe(code);
       await writer.close();
@@ -109,10 +121,10 @@ describe('httpWriter() with TLS', () => {
     expect(bodies).toEqual(code === undefined ? ['{"a":1}\n'] : []);
   });
 
-  test('an authority that was replaced counts from the next try on', async () => {
+  test('uses a replaced CA file on the next attempt', async () => {
     await withCollector('TLSv1.3', async (url) => {
       const files = [other.certificate, own.certificate];
-      const writer = httpWriter(url, { authorities: () => files.shift(), least: '1.3' });
+      const writer = createHttpWriter(url, { authorities: () => files.shift(), least: '1.3' });
       await expect(writer.write(['{"a":1}'], never)).rejects.toThrow('self-signed certificate');
       await writer.write(['{"a":1}'], never);
       await writer.close();
@@ -121,10 +133,28 @@ describe('httpWriter() with TLS', () => {
   });
 
   test.each([
-    { name: 'passes it on', status: 200, NO_PROXY: '', asked: 1, failure: undefined },
-    { name: 'refuses', status: 407, NO_PROXY: '', asked: 1, failure: 'ERR_PROXY_TUNNEL' },
-    { name: 'is not for it, and it is away', status: 200, NO_PROXY: '127.0.0.2', asked: 0, failure: 'ECONNREFUSED' },
-  ])('a collector gets lines or nothing where a proxy $name', async ({ status, NO_PROXY, asked, failure }) => {
+    {
+      name: 'sends lines through a proxy that opens the tunnel',
+      status: 200,
+      NO_PROXY: '',
+      asked: 1,
+      failure: undefined,
+    },
+    {
+      name: 'sends nothing when the proxy refuses the tunnel',
+      status: 407,
+      NO_PROXY: '',
+      asked: 1,
+      failure: 'ERR_PROXY_TUNNEL',
+    },
+    {
+      name: 'connects directly to a host in NO_PROXY',
+      status: 200,
+      NO_PROXY: '127.0.0.2',
+      asked: 0,
+      failure: 'ECONNREFUSED',
+    },
+  ])('$name, and never leaks the proxy password', async ({ status, NO_PROXY, asked, failure }) => {
     await withCollector('TLSv1.2', async (url) => {
       const port = Number(new URL(url).port);
       const credentials: (string | undefined)[] = [];
@@ -137,7 +167,7 @@ describe('httpWriter() with TLS', () => {
       await new Promise<void>((resolve) => proxy.listen(0, '127.0.0.1', resolve));
       const HTTPS_PROXY = `http://me:hunter2@127.0.0.1:${(proxy.address() as AddressInfo).port}`;
       const tls = { authorities: () => own.certificate, least: '1.2' } as const;
-      const writer = httpWriter(`https://127.0.0.2:${port}/in`, tls, { HTTPS_PROXY, NO_PROXY });
+      const writer = createHttpWriter(`https://127.0.0.2:${port}/in`, tls, { HTTPS_PROXY, NO_PROXY });
       const error: unknown = await writer.write(['{"a":1}'], never).catch((thrown: unknown) => thrown);
       await writer.close();
       proxy.close();

@@ -1,5 +1,6 @@
 /**
- * Sends audit lines to a collector: one POST of JSON lines for each batch. It follows no redirect, sends no credential and reads no answer of the collector.
+ * Sends audit lines to an HTTP collector, as one POST of JSON lines per batch. It follows no redirects, sends no
+ * credentials, and discards the response body.
  * @module
  */
 import { Agent as PlainAgent, request as requestPlain, type IncomingMessage } from 'node:http';
@@ -10,26 +11,29 @@ import { joinLines, type LineWriter } from './line-writer.ts';
 export type TlsVersion = '1.2' | '1.3';
 
 export interface CollectorTls {
-  /** PEM of who may have signed the collector's certificate; undefined: the public authorities. */
+  /** Returns the PEM CA certificates that verify the collector, or undefined to use the public CAs. */
   readonly authorities: () => string | undefined;
-  /** Least version. The process itself speaks 1.3 only, which not every collector does. */
+  /** The minimum TLS version. The server otherwise uses only TLS 1.3, which some collectors do not support. */
   readonly least: TlsVersion;
 }
 
-/** More of an answer than this is not waited for: the connection ends. */
-const answerBytes = 65_536;
+/** The connection is closed if a response body exceeds this size. */
+const maxResponseBytes = 65_536;
 
 /**
- * A batch counts as written when the collector answers 2xx before the deadline.
- * @param variables - name the forward proxy, if there is one. @throws what `authorities` throws
+ * Creates an audit sink that posts to a collector. A batch counts as written when the collector responds with 2xx
+ * before the deadline.
+ * @param variables - The environment variables that configure a forward proxy.
+ * @throws Whatever `tls.authorities` throws.
  */
-export function httpWriter(
+export function createHttpWriter(
   url: string,
   tls: CollectorTls = { authorities: () => undefined, least: '1.3' },
   variables: Readonly<Record<string, string | undefined>> = process.env,
 ): LineWriter {
   const isSecure = new URL(url).protocol === 'https:';
-  // Undefined for a collector on plain HTTP, which is on this machine. Node asks the proxy to connect; TLS is with the collector.
+  // Plain HTTP collectors are on loopback and never use a proxy. For HTTPS, Node opens a tunnel through the proxy, so
+  // TLS still terminates at the collector.
   const proxy = proxyUrlFor(url, variables);
   const proxyEnv = proxy === undefined ? {} : { proxyEnv: { https_proxy: proxy } };
   const agent = isSecure ? new Agent({ keepAlive: true, ...proxyEnv }) : new PlainAgent({ keepAlive: true });
@@ -56,13 +60,13 @@ export function httpWriter(
       try {
         response = await promise;
       } catch (error) {
-        // The authority may have been replaced since; a file that cannot be used now leaves the old one.
+        // The CA file may have been replaced, so reload it. If it is unusable now, the previous CA stays in use.
         try {
           reopen();
         } catch {}
         throw signal.aborted ? signal.reason : error;
       }
-      passOver(response);
+      discardBody(response);
       const { statusCode: status = 0 } = response;
       if (status < 200 || status > 299) throw new CollectorRefused(status);
     },
@@ -71,11 +75,11 @@ export function httpWriter(
   };
 }
 
-function passOver(response: IncomingMessage): void {
+function discardBody(response: IncomingMessage): void {
   let length = 0;
   response.on('data', (chunk: Buffer) => {
     length += chunk.length;
-    if (length > answerBytes) response.destroy();
+    if (length > maxResponseBytes) response.destroy();
   });
   response.on('error', () => undefined);
 }
@@ -84,6 +88,6 @@ class CollectorRefused extends Error {
   override readonly name = 'CollectorRefused';
 
   constructor(status: number) {
-    super(`The collector answered ${status}`);
+    super(`The audit collector responded with HTTP ${status}`);
   }
 }

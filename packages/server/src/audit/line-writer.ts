@@ -1,4 +1,8 @@
-/** Audit sinks: how the configuration names them, and the port of what writes their lines, in batches. Lines leave this machine only encrypted. @module */
+/**
+ * Defines the addresses of audit sinks and the interface that writes batches of lines to them. Audit lines leave the
+ * machine only over TLS.
+ * @module
+ */
 
 export type SinkAddress =
   | { readonly kind: 'stdout' }
@@ -8,11 +12,11 @@ export type SinkKind = SinkAddress['kind'];
 
 export const sinkAddressForm = 'stdout, file:/path, or an https:// address without credentials, query or fragment';
 
-/** Absolute, of a file. */
+/** Matches `file:` followed by an absolute path that does not end in a slash. */
 const filePath = /^file:\/\P{Cc}*[^/\p{Cc}]$/u;
 const loopback = /^(?:localhost|127(?:\.\d{1,3}){3}|\[::1\])$/;
 
-/** @returns undefined for anything else */
+/** Parses a configured sink address. Returns undefined if it is invalid. */
 export function parseSinkAddress(text: string): SinkAddress | undefined {
   if (text === 'stdout') return { kind: 'stdout' };
   if (filePath.test(text)) return { kind: 'file', path: text.slice('file:'.length) };
@@ -28,14 +32,20 @@ function isCollector(text: string): boolean {
 
 export interface LineWriter {
   readonly kind: SinkKind;
-  /** Writes all lines or throws; after a throw the same batch comes again. @param signal - aborted at the deadline */
+  /**
+   * Writes all lines or throws. After a failure, the caller retries the same batch.
+   * @param signal - Aborts at the deadline.
+   */
   write(lines: readonly string[], signal: AbortSignal): Promise<void>;
-  /** Lets go of a file that was moved, and makes the one that is to follow. Absent: there is none. @throws the system's error */
+  /**
+   * Reopens the files that the sink uses, for example after log rotation. Omitted if it uses none.
+   * @throws The system error if a file cannot be opened.
+   */
   reopen?(): void;
   close(): Promise<void>;
 }
 
-/** The lines as one text, each with its end. */
+/** Joins lines into one string, with a newline after each. */
 export function joinLines(lines: readonly string[]): string {
   return `${lines.join('\n')}\n`;
 }

@@ -18,13 +18,13 @@ const open = (sinks: readonly string[], caFile?: string) =>
   );
 
 describe('openSinks()', () => {
-  test('opens one writer for each, in order', async () => {
+  test('opens one writer per sink, in the configured order', async () => {
     const writers = open(['stdout', `file:${join(folder, 'audit.jsonl')}`, 'https://collector.example/in']);
     expect(writers.map(({ kind }) => kind)).toEqual(['stdout', 'file', 'http']);
     for (const writer of writers) await writer.close();
   });
 
-  test('refuses to start with authorities that are none', () => {
+  test('rejects a CA file without a certificate if a collector is configured', () => {
     const caFile = join(folder, 'ca.crt');
     writeFileSync(caFile, 'no certificate');
     const faults = [{ at: 'audit.collector.caFile', message: 'has no PEM certificate' }];
@@ -33,10 +33,10 @@ describe('openSinks()', () => {
   });
 
   test.each([
-    ['a folder that is not there', join(folder, 'none', 'audit.jsonl'), 'ENOENT'],
-    ['a folder', folder, 'EISDIR'],
+    ['a path in a missing directory', join(folder, 'none', 'audit.jsonl'), 'ENOENT'],
+    ['a directory', folder, 'EISDIR'],
     ['a device', '/dev/null', 'expected a regular file'],
-  ])('3.12.8 refuses to start with %s', (_, path, why) => {
+  ])('rejects %s as a file sink', (_, path, why) => {
     expect(() => open(['stdout', `file:${path}`])).toThrow(
       expect.objectContaining({ faults: [{ at: 'audit.sinks[1]', message: `cannot be written (${why})` }] }),
     );

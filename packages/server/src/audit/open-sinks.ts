@@ -1,15 +1,16 @@
 /** Opens the writers of the configured audit sinks. @module */
 import type { Config } from '../config/config.ts';
 import { faultAt } from '../config/faults.ts';
-import { fileWriter } from './file-writer.ts';
-import { httpWriter } from './http-writer.ts';
+import { createFileWriter } from './file-writer.ts';
+import { createHttpWriter } from './http-writer.ts';
 import type { LineWriter } from './line-writer.ts';
-import { stdoutWriter, type StandardOutput } from './standard-output.ts';
+import { createStdoutWriter, type StandardOutput } from './standard-output.ts';
 import { readAuthorities } from '../tls/tls-files.ts';
 
 /**
- * @param output - for `stdout`
- * @throws ConfigError for a file that cannot be written, and for authorities that cannot be used
+ * Opens one writer for each configured audit sink.
+ * @param output - The destination of the `stdout` sink.
+ * @throws ConfigError if a sink file cannot be written or the collector's CA file is unusable.
  */
 export function openSinks(
   { sinks, collector }: Pick<Config['audit'], 'sinks' | 'collector'>,
@@ -20,10 +21,10 @@ export function openSinks(
   const authorities = (): string | undefined =>
     caFile === undefined ? undefined : readAuthorities(caFile, nowSeconds(), 'audit.collector.caFile');
   return sinks.map((address, index) => {
-    if (address.kind === 'stdout') return stdoutWriter(output);
-    if (address.kind === 'http') return httpWriter(address.url, { authorities, least });
+    if (address.kind === 'stdout') return createStdoutWriter(output);
+    if (address.kind === 'http') return createHttpWriter(address.url, { authorities, least });
     try {
-      return fileWriter(address.path);
+      return createFileWriter(address.path);
     } catch (error) {
       const { code, message } = error as { readonly code?: string; readonly message: string };
       throw faultAt(`audit.sinks[${index}]`, `cannot be written (${code ?? message})`);

@@ -45,7 +45,7 @@ describe('the audit log', () => {
     expect(stored).toMatchObject({ who: writer.id, factor: 'connection', cb: 'exporter' });
   });
 
-  test('has the reason after an opening, a redelivery and every kind of refusal', () => {
+  test("records the caller's reason after an open, a redelivery and each kind of refusal", () => {
     const later = records.slice(records.findIndex(({ act }) => act === 'wrap.open'));
     expect(later.map(({ act, obj, outcome }) => [act, obj.replace(`wrap/${wrapId}`, ''), outcome])).toEqual([
       ['wrap.open', '', 'refused'],
@@ -61,7 +61,7 @@ describe('the audit log', () => {
     expect(later[3]).toMatchObject({ who: reader.id, req: later[2]!.req });
   });
 
-  test('has only the members that released verifiers accept', () => {
+  test('contains only the fields that released verifiers accept', () => {
     const members = new Set(records.map((record) => Object.keys(record).join(' ')));
     expect([...members]).toEqual(['act at cb factor listener obj outcome reason rep req seq v void who']);
   });

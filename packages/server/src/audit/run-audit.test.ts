@@ -1,4 +1,7 @@
-/** The trail of a real server in its sinks: whole, in order, signed, also over seals and the end. @module */
+/**
+ * Checks that a real server's sinks receive a complete, ordered and signed audit trail, across seals and shutdown.
+ * @module
+ */
 import { afterAll, describe, expect, test } from '@jest/globals';
 import { auditPath, checkpointPaths } from '@letterlock/core';
 import { SealWorld } from '@letterlock/core/testing';
@@ -52,7 +55,7 @@ async function oneWrap(server: TestServer): Promise<void> {
 }
 
 describe('audit sinks of a server', () => {
-  test('the file has init, every act, seal, unseal and the checkpoints, and verifies', async () => {
+  test('receive a verifiable log of init, every action, seal, unseal and the checkpoints', async () => {
     const path = join(folder, 'whole.jsonl');
     const server = await startTestServer({ 'audit-sinks': [`file:${path}`] });
     await oneWrap(server);
@@ -81,7 +84,7 @@ describe('audit sinks of a server', () => {
     expect(verify(changed, server).findings).toMatchObject([{ kind: 'changed' }]);
   });
 
-  test('a checkpoint is written when its time has come, and only for something new', async () => {
+  test('receive a periodic checkpoint only when there are new records', async () => {
     const path = join(folder, 'minute.jsonl');
     const server = await startTestServer({ 'audit-sinks': [`file:${path}`] }, { checkpointMilliseconds: 20 });
     const read = async (): Promise<string> => (await fetch(`${server.healthOrigin}/metrics`)).text();
@@ -98,7 +101,7 @@ describe('audit sinks of a server', () => {
     expect(actsOf(linesOf(path))).toEqual(['init', 'checkpoint']);
   });
 
-  test('a collector that is down stops nothing, is warned of, and gets every line when it is back', async () => {
+  test('cause only a warning while the collector is down, and receive every line when it recovers', async () => {
     let status = 503;
     const lines: string[] = [];
     const collector = createServer((request, response) => {
@@ -128,7 +131,7 @@ describe('audit sinks of a server', () => {
     };
     // Requests do not wait for the collector.
     await oneWrap(server);
-    // Nor is the replica taken out of service: others have the same collector.
+    // The replica also stays ready, because the other replicas use the same collector.
     await until('{"status":"ready","warnings":["audit_sink"]}');
     status = 200;
     await until('{"status":"ready"}');
@@ -136,21 +139,21 @@ describe('audit sinks of a server', () => {
     expect(verify(lines, server)).toMatchObject({ findings: [], records: 7, checkpoints: 1, uncovered: 0 });
   }, 40_000);
 
-  test('3.12.8 does not start when the file cannot be written', async () => {
+  test('prevent startup when the file cannot be written', async () => {
     await expect(startTestServer({ 'audit-sinks': [`file:${folder}/none/audit.jsonl`] })).rejects.toThrow(
       expect.objectContaining({ name: 'ConfigError' }),
     );
   });
 });
 
-test('lines that a sink had not taken when its process ended go to the sink of the next one', async () => {
+test('the next process delivers the lines that a stopped process could not write to its sink', async () => {
   const first = await SealWorld.unsealed();
   const lines: string[] = [];
   const start = async (write: LineWriter['write']) => {
     const world = await first.restarted({ openSession: (keys) => audit.open(keys) });
     const { installation, store, clock } = world;
     const writer: LineWriter = { kind: 'file', write, close: async () => {} };
-    const options = { installation, store, clock, log: pino({ level: 'silent' }), keepSeconds: 86_400 };
+    const options = { installation, store, clock, log: pino({ level: 'silent' }), retentionSeconds: 86_400 };
     const audit: RunningAudit = runAudit({
       ...options,
       writers: [writer],
@@ -171,7 +174,7 @@ test('lines that a sink had not taken when its process ended go to the sink of t
     for (const [at, text] of lines.entries()) verifier.add(text, { file: 'file', line: at + 1 });
     return verifier.report();
   };
-  // The one before it, too: it had no sink at all.
+  // Expect three replicas, because the very first process had no sink at all.
   while (report().replicas < 3 || report().uncovered > 0) {
     first.clock.advance(10);
     await sleep(5);
@@ -180,7 +183,7 @@ test('lines that a sink had not taken when its process ended go to the sink of t
   await next.audit.close();
 }, 60_000);
 
-test('a damaged record of a replica that ended is counted, and the log names it', async () => {
+test('counts and logs a corrupt audit record of a stopped replica', async () => {
   const first = await SealWorld.unsealed();
   const { audit: trail, barrier } = first.installation.unsealed!;
   const put = { do: 'put', key: barrier.keyOf(auditPath(trail.replica, 1)), value: new Uint8Array(100) } as const;
@@ -197,7 +200,7 @@ test('a damaged record of a replica that ended is counted, and the log names it'
     writers: [],
     rolledBack: () => undefined,
     damaged: resolve,
-    keepSeconds: 86_400,
+    retentionSeconds: 86_400,
     checkpointMilliseconds: 5,
   });
   await world.unseal();
@@ -206,7 +209,7 @@ test('a damaged record of a replica that ended is counted, and the log names it'
   expect(logged[0]).toContain(`Cannot read audit record 1 of replica ${trail.replica}`);
 });
 
-test('a replica notices that its store went backwards from the moment it is unsealed', async () => {
+test('detects a store rollback that happens right after the unseal', async () => {
   const first = await SealWorld.unsealed();
   const start = async (): Promise<RunningAudit> => {
     const world = await first.restarted({ openSession: (keys) => audit.open(keys) });
@@ -220,13 +223,13 @@ test('a replica notices that its store went backwards from the moment it is unse
       writers: [],
       rolledBack: () => undefined,
       damaged: () => undefined,
-      keepSeconds: 86_400,
+      retentionSeconds: 86_400,
     });
     await world.unseal();
     await setImmediate();
     return audit;
   };
-  // Its end writes the first checkpoint.
+  // Shutting down writes the first checkpoint.
   await (await start()).close();
   const audit = await start();
   const keys = [checkpointPaths.head, checkpointPaths.at(1)];

@@ -1,6 +1,7 @@
 /**
- * Runs the audit trail of a process: sinks are fed, open outcomes are settled every second, a checkpoint is written every minute, at a seal and at the end. No
- * request waits for it, and the instance key goes with the last checkpoint.
+ * Runs the audit trail's background work. It feeds the sinks, and every second it resolves records whose write had an
+ * unknown outcome. It writes a checkpoint every minute, on seal and on shutdown, and releases the instance key after
+ * the last one. Requests never wait for this work.
  * @module
  */
 import {
@@ -26,42 +27,50 @@ export interface RunAuditOptions {
   readonly clock: Clock;
   readonly log: Logger;
   readonly writers: readonly LineWriter[];
-  /** Told when the chain of checkpoints went backwards or was changed. */
+  /** Called when the checkpoint chain in the store has been rolled back or modified. */
   readonly rolledBack: () => void;
-  /** Told of each damaged record that is met: they are counted, and an alert fires. */
+  /** Called for each corrupt audit record that is found, so that it is counted and an alert fires. */
   readonly damaged: () => void;
-  /** How long a durable store keeps records; undefined for one in memory. */
-  readonly keepSeconds: number | undefined;
-  /** Default 60 s. */
+  /** The retention period for records in a durable store, or undefined for the in-memory store. */
+  readonly retentionSeconds: number | undefined;
+  /** The interval between checkpoints. Defaults to 60 s. */
   readonly checkpointMilliseconds?: number | undefined;
 }
 
 export interface RunningAudit {
   readonly sinks: () => readonly SinkFacts[];
-  /** Number of the last checkpoint in the chain that this process saw. */
+  /** Returns the number of the newest checkpoint that this process has seen. */
   readonly lastCheckpoint: () => number;
-  /** Begins with the keys of an unseal: settles, signs and deletes until it is disposed of, at the seal. */
+  /**
+   * Starts resolving records, signing checkpoints and deleting old records with the keys from an unseal. Dispose of the
+   * result on seal.
+   */
   readonly open: (keys: Pick<Unsealed, 'barrier' | 'instanceKey'>) => Disposable;
-  /** To be called before another replica is let into the store. @throws 'unavailable'; 'internal' for a chain that went backwards */
+  /**
+   * Verifies the checkpoint chain. Call it before unsealing another replica.
+   * @throws 'unavailable' if the store does not respond, or 'internal' if the chain has been rolled back.
+   */
   readonly checkChain: () => Promise<void>;
-  /** Lets go of files that were moved. */
+  /** Reopens the sinks' files, for example after log rotation. */
   readonly reopenFiles: () => void;
-  /** Writes the last checkpoint and what waits for sinks; for at most some seconds. */
+  /** Writes the final checkpoint and flushes the sinks. Gives up after a few seconds. */
   close(): Promise<void>;
 }
 
 const checkpointMilliseconds = 60_000;
 const settleMilliseconds = 1000;
-const settledAtOnce = 256;
-/** A checkpoint waits so long for the sinks, so that what it covers is rarely missing there after a crash. */
+const settleBatchSize = 256;
+/**
+ * How long a checkpoint waits for the sinks to flush, so that after a crash they rarely lack records that it covers.
+ */
 const flushMilliseconds = 3000;
-const callMilliseconds = 2000;
+const callTimeoutMilliseconds = 2000;
 
 export function runAudit(options: RunAuditOptions): RunningAudit {
-  const { installation, store, clock, log, rolledBack, keepSeconds } = options;
+  const { installation, store, clock, log, rolledBack, retentionSeconds } = options;
   const everyMilliseconds = options.checkpointMilliseconds ?? checkpointMilliseconds;
   const trail = installation.audit;
-  const signal = (): AbortSignal => AbortSignal.timeout(callMilliseconds);
+  const signal = (): AbortSignal => AbortSignal.timeout(callTimeoutMilliseconds);
   const reread = async (place: AuditPlace, count: number): Promise<readonly (string | undefined)[]> => {
     if ('checkpoint' in place) return [await checkpoints.chain.lineOf(place.checkpoint, { signal: signal() })];
     const records = await trail.readSome(
@@ -70,21 +79,21 @@ export function runAudit(options: RunAuditOptions): RunningAudit {
       { from: place.seq, count },
       { signal: signal() },
     );
-    return records.map((bytes) => (bytes === undefined ? undefined : textOf(bytes)));
+    return records.map((bytes) => (bytes === undefined ? undefined : decodeUtf8(bytes)));
   };
   const queues = options.writers.map(
     (writer) =>
       new SinkQueue({
         writer,
         reread,
-        onError: (error) => log.error({ error, sink: writer.kind }, 'Could not bring an audit sink its lines'),
+        onError: (error) => log.error({ error, sink: writer.kind }, 'Could not write to an audit sink; retrying'),
       }),
   );
   const sink: AuditSink = {
     take: (line) => {
       for (const queue of queues) queue.take(line);
     },
-    // A line is written when every sink has it.
+    // A line counts as written only when every sink has written it.
     backlog: (of) => {
       const backlogs = queues.map((queue) => queue.backlog(of));
       return {
@@ -99,19 +108,20 @@ export function runAudit(options: RunAuditOptions): RunningAudit {
   };
   const damaged = (error: unknown): void => {
     options.damaged();
-    log.error({ error }, 'Left the last records of a replica that ended uncovered: one is damaged');
+    log.error({ error }, "Could not checkpoint a stopped replica's audit records: one is corrupt");
   };
   const left = new LeftRecords({ store, trail, checkpoints, clock, sink, flush, damaged });
-  if (queues.length > 0) trail.settled.onRecord(({ seq, bytes }) => sink.take({ place: { seq }, text: textOf(bytes) }));
-  const failed = (error: unknown): void => log.error({ error }, 'Could not write a checkpoint');
+  if (queues.length > 0)
+    trail.settled.onRecord(({ seq, bytes }) => sink.take({ place: { seq }, text: decodeUtf8(bytes) }));
+  const failed = (error: unknown): void => log.error({ error }, 'Could not write an audit checkpoint');
 
   const sinks = (): readonly SinkFacts[] => queues.map(({ facts }) => facts);
-  const tasksOf = (barrier: Barrier): readonly RunningTask[] => [
-    runRetention({ trail, barrier, store, clock, log, checkpoints, sinks, keepSeconds, everyMilliseconds }),
+  const startTasks = (barrier: Barrier): readonly RunningTask[] => [
+    runRetention({ trail, barrier, store, clock, log, checkpoints, sinks, retentionSeconds, everyMilliseconds }),
     repeat({
       everyMilliseconds: settleMilliseconds,
-      run: () => trail.settleOpen(store, { limit: settledAtOnce, signal: signal() }),
-      onError: (error) => log.error({ error }, 'Could not settle audit records without an answer'),
+      run: () => trail.settleOpen(store, { limit: settleBatchSize, signal: signal() }),
+      onError: (error) => log.error({ error }, 'Could not resolve audit records whose write had an unknown outcome'),
     }),
     repeat({
       everyMilliseconds,
@@ -125,9 +135,9 @@ export function runAudit(options: RunAuditOptions): RunningAudit {
       everyMilliseconds,
       run: async () => {
         const covered = await left.cover();
-        if (covered.length > 0) log.info({ replicas: covered }, 'Covered the last records of replicas that ended');
+        if (covered.length > 0) log.info({ replicas: covered }, 'Checkpointed the audit records of stopped replicas');
       },
-      onError: (error) => log.error({ error }, 'Could not cover the last records of a replica that ended'),
+      onError: (error) => log.error({ error }, "Could not checkpoint a stopped replica's audit records"),
     }),
   ];
 
@@ -141,9 +151,9 @@ export function runAudit(options: RunAuditOptions): RunningAudit {
     lastCheckpoint: () => checkpoints.chain.last,
     open: ({ barrier, instanceKey }) => {
       checkpoints.use(instanceKey);
-      // What goes backwards from here on is to be noticed.
+      // Read the chain now, so that any later rollback is detected.
       void checkpoints.check({ signal: signal() }).catch(failed);
-      tasks = tasksOf(barrier);
+      tasks = startTasks(barrier);
       return {
         [Symbol.dispose]: () => {
           void stopTasks();
@@ -159,15 +169,15 @@ export function runAudit(options: RunAuditOptions): RunningAudit {
         try {
           writer.reopen?.();
         } catch (error) {
-          // The next lines try it again.
-          log.error({ error, sink: writer.kind }, 'Could not open the file of an audit sink');
+          // The next write tries to reopen the file again.
+          log.error({ error, sink: writer.kind }, 'Could not reopen the file of an audit sink');
         }
       }
     },
     close: async () => {
       await stopTasks();
       if (installation.state === 'unsealed') {
-        await trail.settleOpen(store, { limit: settledAtOnce, signal: signal() }).catch(() => undefined);
+        await trail.settleOpen(store, { limit: settleBatchSize, signal: signal() }).catch(() => undefined);
       }
       await checkpoints.finish({ signal: signal() }).catch(failed);
       const unwritten = await Promise.all(queues.map((queue) => queue.close(flushMilliseconds)));
@@ -175,12 +185,15 @@ export function runAudit(options: RunAuditOptions): RunningAudit {
       for (const [index, lines] of unwritten.entries()) {
         const { kind } = options.writers[index]!;
         if (lines > 0)
-          log.error({ sink: kind, lines }, 'Stopped before a sink took all lines; the store has the records');
+          log.error(
+            { sink: kind, lines },
+            'Stopped before an audit sink received all lines; the records are still in the store',
+          );
       }
     },
   };
 }
 
-function textOf(bytes: Uint8Array): string {
+function decodeUtf8(bytes: Uint8Array): string {
   return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString('utf8');
 }

@@ -1,4 +1,7 @@
-/** Audit records leave a running service's store; what its sinks were given stays whole. @module */
+/**
+ * Checks that old audit records are deleted from a running service's store while its sinks' logs stay complete.
+ * @module
+ */
 import { describe, expect, test } from '@jest/globals';
 import { openFacts, SealWorld } from '@letterlock/core/testing';
 import { AuditVerifier } from '@letterlock/crypto';
@@ -7,8 +10,8 @@ import { pino } from 'pino';
 import type { LineWriter } from './line-writer.ts';
 import { runAudit, type RunningAudit } from './run-audit.ts';
 
-/** An unsealed service that looks all the time, with a sink. */
-async function start(keepSeconds: number | undefined) {
+/** Starts an unsealed service with one sink, which runs its audit tasks every 5 ms. */
+async function start(retentionSeconds: number | undefined) {
   const world = await (await SealWorld.unsealed()).restarted({ openSession: (keys) => audit.open(keys) });
   const { installation, store, clock } = world;
   const lines: string[] = [];
@@ -23,19 +26,19 @@ async function start(keepSeconds: number | undefined) {
     store,
     clock,
     log,
-    keepSeconds,
+    retentionSeconds,
     rolledBack: () => undefined,
     damaged: () => undefined,
   };
   const audit: RunningAudit = runAudit({ ...options, writers: [writer], checkpointMilliseconds: 5 });
   await world.unseal();
   const { audit: trail, instanceKey } = installation.unsealed!;
-  const isKept = async (seq: number): Promise<boolean> => (await trail.read(store, seq)) !== undefined;
+  const isStored = async (seq: number): Promise<boolean> => (await trail.read(store, seq)) !== undefined;
   return {
     world,
     clock,
     trail,
-    isKept,
+    isStored,
     /** Writes records, and waits until a checkpoint covers them. */
     act: async (count: number): Promise<void> => {
       for (let index = 0; index < count; index += 1) await trail.record(store, openFacts);
@@ -44,9 +47,9 @@ async function start(keepSeconds: number | undefined) {
     },
     /** Waits until a record is gone. */
     untilGone: async (seq: number): Promise<void> => {
-      while (await isKept(seq)) await sleep(5);
+      while (await isStored(seq)) await sleep(5);
     },
-    /** Ends the service, and verifies the lines of its sink. */
+    /** Stops the service and verifies the lines that its sink received. */
     verify: async () => {
       await audit.close();
       const verifier = new AuditVerifier(instanceKey.thumbprint);
@@ -57,17 +60,17 @@ async function start(keepSeconds: number | undefined) {
 }
 
 describe('runRetention()', () => {
-  test('a store in memory keeps the newest, and loses nothing that the sink has yet to read again', async () => {
+  test('retains the newest records in memory, and any that a sink still has to read', async () => {
     const service = await start(undefined);
-    // Each time more than wait for a sink in memory.
+    // Each round writes more records than a sink's queue holds.
     for (let count = 0; count < 3; count += 1) await service.act(12_000);
     await service.untilGone(1);
-    expect(await service.isKept(service.trail.lastSeq - 9999)).toBe(true);
+    expect(await service.isStored(service.trail.lastSeq - 9999)).toBe(true);
     const { lastSeq } = service.trail;
     expect(await service.verify()).toMatchObject({ findings: [], records: lastSeq, uncovered: 0 });
   }, 60_000);
 
-  test('a durable store keeps them for as long as it should', async () => {
+  test('retains records in a durable store for the retention period', async () => {
     const day = 86_400;
     const service = await start(day);
     const pass = async (hours: number): Promise<void> => {
@@ -77,14 +80,14 @@ describe('runRetention()', () => {
       }
     };
     await pass(24);
-    expect(await service.isKept(1)).toBe(true);
+    expect(await service.isStored(1)).toBe(true);
     await pass(6);
     await service.untilGone(1);
-    expect(await service.isKept(service.trail.lastSeq - 40)).toBe(true);
+    expect(await service.isStored(service.trail.lastSeq - 40)).toBe(true);
     expect(await service.verify()).toMatchObject({ findings: [], uncovered: 0 });
   }, 60_000);
 
-  test('a durable store loses nothing in the first hour after an unseal, when admins may see that it is the wrong one', async () => {
+  test('deletes nothing from a durable store for an hour after an unseal, so that admins can notice a wrong store', async () => {
     const service = await start(86_400);
     const actSomeTimes = async (): Promise<void> => {
       for (let count = 0; count < 5; count += 1) await service.act(1);
@@ -94,7 +97,7 @@ describe('runRetention()', () => {
     service.clock.advance(30 * 3600);
     await service.world.unseal();
     await actSomeTimes();
-    expect(await service.isKept(1)).toBe(true);
+    expect(await service.isStored(1)).toBe(true);
     service.clock.advance(3600);
     await actSomeTimes();
     await service.untilGone(1);

@@ -1,4 +1,8 @@
-/** Deletes old audit records every hour: from a durable store by their age, from memory when sinks have them and there are many. @module */
+/**
+ * Deletes old audit records. A durable store deletes them by age, about once an hour. The in-memory store deletes them
+ * by count, once the sinks have received them.
+ * @module
+ */
 import { Retention, type AuditTrail, type Barrier, type Checkpoints, type Clock, type Store } from '@letterlock/core';
 import type { Logger } from 'pino';
 import { setImmediate } from 'node:timers/promises';
@@ -13,35 +17,38 @@ export interface RunRetentionOptions {
   readonly log: Logger;
   readonly checkpoints: Checkpoints;
   readonly sinks: () => readonly SinkFacts[];
-  /** How long a durable store keeps records; undefined for one in memory. */
-  readonly keepSeconds: number | undefined;
+  /** The retention period for records in a durable store, or undefined for the in-memory store. */
+  readonly retentionSeconds: number | undefined;
   readonly everyMilliseconds: number;
 }
 
-/** Durable: at most so much is kept longer, so that few records tell of deletions; and so long after an unseal nothing is deleted. */
+/**
+ * A durable store lets records outlive their retention period by up to this long, because each deletion is itself
+ * audited. It also deletes nothing for this long after an unseal.
+ */
 const hourSeconds = 3600;
-/** In memory: some 6 MB, and twice that before anything is deleted. */
+/** The number of records that the in-memory store retains (about 6 MB). Deletion starts at twice this number. */
 const recordsInMemory = 10_000;
 
-/** To be begun at each unseal. */
+/** Starts the task that deletes old audit records. Call it after each unseal. */
 export function runRetention(options: RunRetentionOptions): RunningTask {
-  const { trail, barrier, store, clock, log, checkpoints, sinks, keepSeconds, everyMilliseconds } = options;
+  const { trail, barrier, store, clock, log, checkpoints, sinks, retentionSeconds, everyMilliseconds } = options;
   const taken = new TakenCheckpoint(sinks);
   let takenThrough = 0;
   const policy: Pick<ConstructorParameters<typeof Retention>[0], 'ageOf' | 'keep' | 'slack'> =
-    keepSeconds === undefined
+    retentionSeconds === undefined
       ? {
           ageOf: ({ n, au }) => (n <= takenThrough ? trail.lastSeq - au[0]![1] : 0),
           keep: recordsInMemory,
           slack: recordsInMemory,
         }
-      : { ageOf: ({ t }) => (clock.certainSeconds() ?? -Infinity) - t, keep: keepSeconds, slack: hourSeconds };
+      : { ageOf: ({ t }) => (clock.certainSeconds() ?? -Infinity) - t, keep: retentionSeconds, slack: hourSeconds };
   const retention = new Retention({ store, barrier, trail, checkpoints, ...policy });
-  const notBefore = clock.monotonicSeconds() + (keepSeconds === undefined ? 0 : hourSeconds);
+  const notBefore = clock.monotonicSeconds() + (retentionSeconds === undefined ? 0 : hourSeconds);
   return repeat({
     everyMilliseconds,
     run: async (signal) => {
-      takenThrough = taken.look(checkpoints.chain.last);
+      takenThrough = taken.poll(checkpoints.chain.last);
       if (clock.monotonicSeconds() < notBefore) return;
       let numbers = 0;
       for await (const deleted of retention.sweep({ signal })) {
@@ -54,22 +61,29 @@ export function runRetention(options: RunRetentionOptions): RunningTask {
   });
 }
 
-/** Tells up to which checkpoint every sink has taken the lines, by their counts alone; only over lines that none has still to read again from the store. */
+/**
+ * Tracks the newest checkpoint whose records every sink has written, using only the sinks' line counts. Those records
+ * are safe to delete, because no sink still needs to read them from the store.
+ */
 export class TakenCheckpoint {
   readonly #sinks: () => readonly Pick<SinkFacts, 'written' | 'waiting'>[];
   #taken = 0;
-  /** One that is waited for, and how many lines each sink has written by then. */
+  /** The checkpoint being waited for, and the line count that each sink must reach to have written its records. */
   #next: { readonly n: number; readonly lines: readonly number[] } | undefined;
 
   constructor(sinks: () => readonly Pick<SinkFacts, 'written' | 'waiting'>[]) {
     this.#sinks = sinks;
   }
 
-  /** To be called from time to time. @param last - the last checkpoint, whose records the sinks were given */
-  look(last: number): number {
+  /**
+   * Updates and returns the newest fully written checkpoint. Call it periodically.
+   * @param last - The latest checkpoint, whose records have already been queued for the sinks.
+   */
+  poll(last: number): number {
     const sinks = this.#sinks();
     const next = this.#next;
-    // Void numbers may count among what waits: a sink that has nothing to do has everything.
+    // `waiting` can include sequence numbers without a record, so a sink may never reach its count. An idle sink has
+    // written everything.
     if (next !== undefined && sinks.every((sink, at) => sink.waiting === 0 || sink.written >= next.lines[at]!)) {
       this.#taken = next.n;
       this.#next = undefined;

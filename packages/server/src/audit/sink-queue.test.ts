@@ -4,7 +4,7 @@ import { setImmediate } from 'node:timers/promises';
 import type { LineWriter } from './line-writer.ts';
 import { SinkQueue, type SinkLimits } from './sink-queue.ts';
 
-/** A writer that works, fails or hangs as it is told. */
+/** A writer that succeeds, fails or hangs, depending on `fault`. */
 class FakeWriter implements LineWriter {
   readonly kind = 'http';
   readonly taken: string[] = [];
@@ -58,7 +58,7 @@ function setUp(
   return { writer, errors, reads, queue };
 }
 
-/** Waits for so many failures, and not for ever if they do not come. */
+/** Waits for `count` failures, and gives up after a bounded number of attempts. */
 async function failures(queue: SinkQueue, errors: readonly unknown[], count: number): Promise<void> {
   for (let turn = 0; turn < 1000 && errors.length < count; turn += 1) await queue.flush(1);
 }
@@ -74,7 +74,7 @@ function records(from: number, through: number): readonly string[] {
 }
 
 describe('SinkQueue', () => {
-  test('take() never writes by itself; lines that come together go in one batch', async () => {
+  test('writes asynchronously, and batches lines that arrive together', async () => {
     const { queue, writer } = setUp();
     takeRecords(queue, 1, 3);
     expect(writer.batches).toEqual([]);
@@ -83,7 +83,7 @@ describe('SinkQueue', () => {
     expect(queue.facts).toEqual({ kind: 'http', written: 3, failures: 0, waiting: 0, isFailing: false });
   });
 
-  test('brings a failed batch again, the very same, and then the rest', async () => {
+  test('retries exactly the same batch after a failure, and then writes the rest', async () => {
     const { queue, writer, errors } = setUp();
     writer.fault = 'hangs';
     takeRecords(queue, 1, 2);
@@ -103,7 +103,7 @@ describe('SinkQueue', () => {
     expect(writer.batches.at(-1)).toBe(1);
   });
 
-  test('counts as failing after three failures in a row, until a batch is taken', async () => {
+  test('reports failing after three consecutive failures, until a batch succeeds', async () => {
     const { queue, writer, errors } = setUp();
     writer.fault = 'fails';
     takeRecords(queue, 1, 1);
@@ -116,7 +116,7 @@ describe('SinkQueue', () => {
     expect(queue.facts).toMatchObject({ isFailing: false, waiting: 0, written: 1 });
   });
 
-  test('flush() waits for the lines so far, and not for those that come meanwhile', async () => {
+  test('flush() does not wait for lines that arrive after it was called', async () => {
     const { queue, writer } = setUp({ linesPerBatch: 1 });
     takeRecords(queue, 1, 2);
     let next = 3;
@@ -133,7 +133,7 @@ describe('SinkQueue', () => {
     await queue.close(1);
   });
 
-  test('ends a batch at the deadline', async () => {
+  test('aborts a write at the deadline', async () => {
     const { queue, writer, errors } = setUp({ deadlineMilliseconds: 1 });
     writer.fault = 'hangs';
     takeRecords(queue, 1, 1);
@@ -143,7 +143,7 @@ describe('SinkQueue', () => {
     expect(writer.taken).toEqual(['record 1']);
   });
 
-  test('keeps a bounded number of lines and reads the others again, in order', async () => {
+  test('reads lines that overflowed the queue back from the store, in order', async () => {
     const { queue, writer, reads } = setUp({ lines: 2, linesPerBatch: 3, linesPerRead: 2 });
     writer.fault = 'hangs';
     takeRecords(queue, 1, 4);
@@ -163,7 +163,7 @@ describe('SinkQueue', () => {
     ]);
   });
 
-  test('knows the first record and the first checkpoint that it has yet to write, in memory or not', async () => {
+  test('reports the first unwritten record and checkpoint, including overflowed ones', async () => {
     const { queue, writer, reads } = setUp({ lines: 2 });
     writer.fault = 'hangs';
     takeRecords(queue, 7, 8);
@@ -175,11 +175,11 @@ describe('SinkQueue', () => {
     writer.release();
     await queue.flush(1000);
     expect(queue.backlog()).toEqual({ record: Infinity, checkpoint: Infinity });
-    // Those of another process are read together, too.
+    // Records of another replica are also read in one call.
     expect(reads[0]).toEqual([{ of: 'ended', seq: 3 }, 3]);
   });
 
-  test('waits while what it must read again cannot be read, and leaves void numbers out', async () => {
+  test('retries until overflowed lines can be read, and skips void sequence numbers', async () => {
     let isSealed = true;
     const { queue, writer, errors } = setUp({ lines: 1 }, async (place) => {
       if (isSealed) throw new Error('sealed');
@@ -194,7 +194,7 @@ describe('SinkQueue', () => {
     expect(writer.taken).toEqual(['record 1', 'record 2', 'record 4']);
   });
 
-  test('tries more and more seldom while it cannot read', async () => {
+  test('backs off while the store cannot be read', async () => {
     const { queue, errors } = setUp({ lines: 1, longestPauseMilliseconds: 60_000 }, () =>
       Promise.reject(new Error('sealed')),
     );
@@ -204,7 +204,7 @@ describe('SinkQueue', () => {
     await queue.close(1);
   });
 
-  test('close() tries once more at once, however long the pause would have been', async () => {
+  test('close() retries immediately instead of waiting for the backoff', async () => {
     const { queue, writer, errors } = setUp({ firstPauseMilliseconds: 60_000, longestPauseMilliseconds: 60_000 });
     writer.fault = 'fails';
     takeRecords(queue, 1, 2);
@@ -214,7 +214,7 @@ describe('SinkQueue', () => {
     expect(writer.taken).toEqual(records(1, 2));
   });
 
-  test('close() says how many lines it leaves', async () => {
+  test('close() returns the number of unwritten lines', async () => {
     const { queue, writer } = setUp({ lines: 1 });
     writer.fault = 'fails';
     takeRecords(queue, 1, 4);
@@ -222,7 +222,7 @@ describe('SinkQueue', () => {
     expect(writer.isClosed).toBe(true);
   });
 
-  test('close() leaves a writer that does not stop when it is told to, and does not close it under its write', async () => {
+  test('close() returns without closing a writer that ignores the abort signal', async () => {
     const { queue, writer } = setUp({ stopMilliseconds: 5 });
     writer.write = () => new Promise(() => undefined);
     takeRecords(queue, 1, 2);

@@ -1,6 +1,6 @@
 /**
- * Stands between the trail and one writer: a bounded queue, a deadline, a breaker, and a memory of what did not fit. Lines that do not fit are read again from
- * the store.
+ * A bounded queue between the audit trail and one sink, with a write deadline and retries with backoff. When the queue
+ * is full, it stores only the positions of further lines and reads them back from the store later.
  * @module
  */
 import { backlogOf, type AuditLine, type AuditPlace, type AuditSink, type SinkBacklog } from '@letterlock/core';
@@ -9,24 +9,30 @@ import type { LineWriter } from './line-writer.ts';
 
 export interface SinkQueueOptions {
   readonly writer: LineWriter;
-  /** Lines as they are in the store, from a place on; undefined for a number without a record. Throws while they cannot be read. */
+  /**
+   * Reads `count` lines from the store, starting at `place`. A sequence number without a record yields undefined.
+   * Throws if the store cannot be read.
+   */
   readonly reread: (place: AuditPlace, count: number) => Promise<readonly (string | undefined)[]>;
   readonly onError: (error: unknown) => void;
   readonly limits?: Partial<SinkLimits>;
 }
 
 export interface SinkLimits {
-  /** Lines kept in memory: some 6 MB. */
+  /** The maximum number of lines held in memory. The default takes about 6 MB. */
   readonly lines: number;
   readonly linesPerBatch: number;
-  /** At most 128, as a transaction takes. One by one, a sink that fell behind a busy service would never catch up. */
+  /**
+   * The number of lines per store read, at most 128 (the transaction limit). If it read one line at a time, a sink that
+   * fell behind a busy service would never catch up.
+   */
   readonly linesPerRead: number;
   readonly deadlineMilliseconds: number;
-  /** Failures in a row after which the breaker is open and the sink counts as failing. */
+  /** The number of consecutive failures after which the sink is reported as failing. */
   readonly failuresToOpen: number;
   readonly firstPauseMilliseconds: number;
   readonly longestPauseMilliseconds: number;
-  /** For a writer to end once it was told to. */
+  /** How long `close()` waits for a writer to stop after aborting it. */
   readonly stopMilliseconds: number;
 }
 
@@ -41,7 +47,7 @@ export const defaultSinkLimits: SinkLimits = {
   stopMilliseconds: 1000,
 };
 
-/** Records of so many consecutive numbers, from a place on, or one checkpoint. */
+/** Lines that did not fit in the queue: either `count` consecutive records starting at `place`, or one checkpoint. */
 interface Missed {
   readonly place: AuditPlace;
   count: number;
@@ -49,39 +55,39 @@ interface Missed {
 
 export interface SinkFacts {
   readonly kind: LineWriter['kind'];
-  /** Lines since the start. */
+  /** The number of lines written since the process started. */
   readonly written: number;
-  /** Batches that failed, since the start. */
+  /** The number of failed batches since the process started. */
   readonly failures: number;
-  /** Lines that have not been written yet, those to be read again included. */
+  /** The number of lines not written yet, including those that must be read back from the store. */
   readonly waiting: number;
   readonly isFailing: boolean;
 }
 
 export class SinkQueue implements AuditSink {
-  readonly #o: SinkQueueOptions;
+  readonly #options: SinkQueueOptions;
   readonly #limits: SinkLimits;
-  /** Of the last seconds: what waits for its next try is tried at once. */
-  readonly #end = new AbortController();
+  /** Aborted when `close()` starts, so that a pending retry runs immediately. */
+  readonly #closing = new AbortController();
   readonly #stop = new AbortController();
   readonly #lines: AuditLine[] = [];
-  /** The first of them, while they are being written. */
+  /** The batch being written or retried, which is taken from the front of `#lines`. */
   #batch: readonly string[] | undefined;
   readonly #missed: Missed[] = [];
-  #given = 0;
+  #enqueued = 0;
   #written = 0;
-  /** Ends with the next batch that is written. */
+  /** Resolves when the next batch has been written. */
   #progress = Promise.withResolvers<void>();
   #failures = 0;
   #failuresInARow = 0;
-  /** Batches that could not be written, or not even read, in a row. */
-  #vainTries = 0;
+  /** The number of consecutive failures to write a batch or to read it from the store. It sets the backoff. */
+  #failedAttempts = 0;
   #pumping: Promise<void> | undefined;
-  /** On the clock of the process, milliseconds; undefined while nothing is being written. */
+  /** The `performance.now()` time at which the current write started, or undefined if none is running. */
   #writingSince: number | undefined;
 
   constructor(options: SinkQueueOptions) {
-    this.#o = options;
+    this.#options = options;
     this.#limits = { ...defaultSinkLimits, ...options.limits };
   }
 
@@ -90,7 +96,7 @@ export class SinkQueue implements AuditSink {
     const since = this.#writingSince;
     const isStuck = since !== undefined && performance.now() - since > this.#limits.deadlineMilliseconds;
     return {
-      kind: this.#o.writer.kind,
+      kind: this.#options.writer.kind,
       written: this.#written,
       failures: this.#failures,
       waiting: this.#lines.length + missed,
@@ -101,7 +107,7 @@ export class SinkQueue implements AuditSink {
   take(line: AuditLine): void {
     if (this.#missed.length === 0 && this.#lines.length < this.#limits.lines) this.#lines.push(line);
     else this.#miss(line.place);
-    this.#given += 1;
+    this.#enqueued += 1;
     this.#pumping ??= this.#pump();
   }
 
@@ -110,11 +116,11 @@ export class SinkQueue implements AuditSink {
     return backlogOf(places, of);
   }
 
-  /** Waits until everything so far is written, but no longer than this. @returns whether it is */
+  /** Waits up to `milliseconds` for the lines queued so far to be written, and returns whether they were. */
   async flush(milliseconds: number): Promise<boolean> {
-    const goal = this.#given;
+    const goal = this.#enqueued;
     const timeout = new AbortController();
-    // Who waits for this at the end of the process may have nothing else left that keeps it.
+    // This timer must stay referenced: during shutdown, nothing else may be holding the event loop open.
     const late = sleep(milliseconds, 'late', { signal: timeout.signal }).catch(() => undefined);
     while (this.#written < goal && this.#pumping !== undefined) {
       if ((await Promise.race([this.#progress.promise, this.#pumping, late])) === 'late') break;
@@ -123,13 +129,16 @@ export class SinkQueue implements AuditSink {
     return this.#written >= goal || (this.#lines.length === 0 && this.#missed.length === 0);
   }
 
-  /** @returns lines that this process leaves unwritten; the store has them */
+  /**
+   * Flushes for up to `milliseconds`, and then stops the writer.
+   * @returns The number of lines left unwritten. Their records are still in the store.
+   */
   async close(milliseconds: number): Promise<number> {
-    this.#end.abort();
+    this.#closing.abort();
     await this.flush(milliseconds);
     this.#stop.abort();
-    // A write to a disk that hangs cannot be taken back, and its file must not be closed under it.
-    if (await this.#hasStopped()) await this.#o.writer.close();
+    // A write to a hung disk cannot be cancelled, and its file must not be closed while it is running.
+    if (await this.#hasStopped()) await this.#options.writer.close();
     return this.facts.waiting;
   }
 
@@ -146,22 +155,22 @@ export class SinkQueue implements AuditSink {
     const next = last === undefined ? undefined : placeAfter(last.place, last.count);
     const isNext =
       next !== undefined && 'seq' in next && 'seq' in place && next.of === place.of && next.seq <= place.seq;
-    // A number in between is void, and is found to have no record.
+    // Any skipped sequence numbers are void, and reading them back finds no record.
     if (isNext) last!.count += place.seq - next.seq + 1;
     else this.#missed.push({ place, count: 1 });
   }
 
   async #pump(): Promise<void> {
-    // The request that brought the line goes first.
+    // Yield, so that the request that produced the line continues first.
     await Promise.resolve();
     while (!this.#stop.signal.aborted && (this.#lines.length > 0 || this.#missed.length > 0)) {
       try {
         if (this.#lines.length === 0) await this.#refill();
         else await this.#writeBatch();
-        this.#vainTries = 0;
+        this.#failedAttempts = 0;
       } catch (error) {
-        this.#o.onError(error);
-        this.#vainTries += 1;
+        this.#options.onError(error);
+        this.#failedAttempts += 1;
         await this.#pause();
       }
     }
@@ -169,9 +178,9 @@ export class SinkQueue implements AuditSink {
   }
 
   async #writeBatch(): Promise<void> {
-    const { writer } = this.#o;
+    const { writer } = this.#options;
     const { linesPerBatch, deadlineMilliseconds } = this.#limits;
-    // After a failure the very same one comes again, whatever has been added since.
+    // Retry exactly the same batch after a failure, even if more lines have been queued since.
     this.#batch ??= this.#lines.slice(0, linesPerBatch).map(({ text }) => text);
     const batch = this.#batch;
     this.#writingSince = performance.now();
@@ -192,7 +201,10 @@ export class SinkQueue implements AuditSink {
     this.#progress = Promise.withResolvers();
   }
 
-  /** Reads again what did not fit, a batch at a time, in order. @throws while the store cannot be read */
+  /**
+   * Reads the next batch of overflowed lines back from the store, in order.
+   * @throws If the store cannot be read.
+   */
   async #refill(): Promise<void> {
     const first = this.#missed[0];
     if (first === undefined) return;
@@ -201,12 +213,12 @@ export class SinkQueue implements AuditSink {
     const lines: AuditLine[] = [];
     for (let done = 0; done < wanted; done += linesPerRead) {
       const place = placeAfter(first.place, done);
-      const texts = await this.#o.reread(place, Math.min(linesPerRead, wanted - done));
+      const texts = await this.#options.reread(place, Math.min(linesPerRead, wanted - done));
       for (const [index, text] of texts.entries()) {
         if (text !== undefined) lines.push({ place: placeAfter(place, index), text });
       }
     }
-    // Only now, so that lines which came meanwhile stood behind these.
+    // Update `#missed` only after the reads, so that lines which arrived in the meantime are queued behind these.
     if (wanted < first.count) this.#missed[0] = { place: placeAfter(first.place, wanted), count: first.count - wanted };
     else this.#missed.shift();
     this.#lines.push(...lines);
@@ -214,15 +226,15 @@ export class SinkQueue implements AuditSink {
 
   async #pause(): Promise<void> {
     const { firstPauseMilliseconds, longestPauseMilliseconds } = this.#limits;
-    const isEnding = this.#end.signal.aborted;
-    const doubled = firstPauseMilliseconds * 2 ** Math.min(this.#vainTries, 16);
-    const milliseconds = isEnding ? firstPauseMilliseconds : Math.min(doubled, longestPauseMilliseconds);
-    const signal = isEnding ? this.#stop.signal : AbortSignal.any([this.#stop.signal, this.#end.signal]);
+    const isClosing = this.#closing.signal.aborted;
+    const doubled = firstPauseMilliseconds * 2 ** Math.min(this.#failedAttempts, 16);
+    const milliseconds = isClosing ? firstPauseMilliseconds : Math.min(doubled, longestPauseMilliseconds);
+    const signal = isClosing ? this.#stop.signal : AbortSignal.any([this.#stop.signal, this.#closing.signal]);
     await sleep(milliseconds, undefined, { ref: false, signal }).catch(() => undefined);
   }
 }
 
-/** So many numbers further. */
+/** Returns the position `count` records later. A checkpoint's position is returned unchanged. */
 function placeAfter(place: AuditPlace, count: number): AuditPlace {
   return 'seq' in place ? { ...place, seq: place.seq + count } : place;
 }

@@ -5,10 +5,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setImmediate } from 'node:timers/promises';
 import { createLog } from '../process/log.ts';
-import { StandardOutput, stdoutWriter } from './standard-output.ts';
+import { StandardOutput, createStdoutWriter } from './standard-output.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'letterlock-output-'));
-/** Both ends of a pipe, which does not block. */
+/** A non-blocking FIFO that is open for both reading and writing. */
 let pipe: number;
 let count = 0;
 
@@ -20,7 +20,7 @@ beforeEach(() => {
 });
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
-/** What the pipe holds now. */
+/** Reads whatever is in the pipe, without waiting. */
 function read(): string {
   const bytes = Buffer.alloc(65_536);
   try {
@@ -31,12 +31,12 @@ function read(): string {
 }
 
 describe('StandardOutput', () => {
-  test('keeps lines of the log and of the audit trail whole in a pipe that takes less than a batch', async () => {
+  test("does not interleave log and audit lines when a batch is larger than the pipe's buffer", async () => {
     const output = new StandardOutput(pipe);
     const log = createLog('info', output);
     const line = JSON.stringify({ act: 'x'.repeat(400) });
     const lines = Array.from({ length: 500 }, () => line);
-    const writing = stdoutWriter(output).write(lines, AbortSignal.timeout(10_000));
+    const writing = createStdoutWriter(output).write(lines, AbortSignal.timeout(10_000));
     const ended = new AbortController();
     void writing.finally(() => ended.abort());
     let text = '';
@@ -54,7 +54,7 @@ describe('StandardOutput', () => {
     expect(found.filter((each) => each !== line && !each.endsWith('"msg":"Said something"}'))).toEqual([]);
   });
 
-  test('keeps no more than a megabyte or two of what nobody reads', async () => {
+  test('buffers less than 2 MB while nothing reads the pipe', async () => {
     const output = new StandardOutput(pipe);
     const text = `${'x'.repeat(99_999)}\n`;
     let taken = 0;

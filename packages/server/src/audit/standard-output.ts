@@ -1,49 +1,58 @@
-/** Standard output of the server, which the log and the audit lines share: each text whole, in the order in which they came. @module */
-import { write as writeOf } from 'node:fs';
+/**
+ * The server's standard output, which the log and the audit sink share. Writes stay in order and are never interleaved.
+ * @module
+ */
+import { write as writeCallback } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { joinLines, type LineWriter } from './line-writer.ts';
 
-const write = promisify(writeOf);
+const write = promisify(writeCallback);
 
-/** Beyond it, lines that nobody reads are lost: without a limit it would be the process, for want of memory. */
-const mostCharacters = 1_048_576;
-/** Until a full pipe or disk is tried again. */
-const fullMilliseconds = 50;
-const lastTextsMilliseconds = 1000;
+/** The buffer limit. Writes beyond it are refused, because the process would run out of memory if nothing read them. */
+const maxBufferedCharacters = 1_048_576;
+/** The retry interval while the pipe or disk is full. */
+const retryMilliseconds = 50;
+const closeTimeoutMilliseconds = 1000;
 
 export class StandardOutput {
   readonly #descriptor: number;
   readonly #stop = new AbortController();
   #waiting = '';
-  /** Ends when what waits now has been written, and not what comes meanwhile. */
+  /** Resolves when the text that is buffered now has been written. It does not wait for later text. */
   #next = Promise.withResolvers<void>();
   #last: Promise<void> = Promise.resolve();
   #writing: Promise<void> | undefined;
 
-  /** Asking process.stdout for the descriptor makes a pipe non-blocking: one that nobody reads would keep a thread, and so the process. */
+  /**
+   * Reading `process.stdout.fd` also makes a pipe non-blocking. A blocking write to a pipe that nothing reads would
+   * occupy a thread and prevent the process from exiting.
+   */
   constructor(descriptor: number = process.stdout.fd) {
     this.#descriptor = descriptor;
   }
 
-  /** Takes whole lines, each with its end. @returns false, having taken nothing, while too much waits */
+  /**
+   * Queues complete lines, each ending in a newline.
+   * @returns False if nothing was queued, because the buffer is full or the output is closed.
+   */
   write(text: string): boolean {
-    if (this.#stop.signal.aborted || this.#waiting.length >= mostCharacters) return false;
+    if (this.#stop.signal.aborted || this.#waiting.length >= maxBufferedCharacters) return false;
     this.#waiting += text;
     this.#last = this.#next.promise;
     this.#writing ??= this.#writeAll();
     return true;
   }
 
-  /** Ends when everything so far has been written. */
+  /** Resolves when everything queued so far has been written. */
   async written(): Promise<void> {
     await this.#last;
   }
 
-  /** Waits until all has left the process; what nobody reads for a second is given up. Later texts go nowhere. */
+  /** Waits up to one second for the buffer to drain, and then discards the rest. Later writes are refused. */
   async close(): Promise<void> {
     const timeout = new AbortController();
-    const late = sleep(lastTextsMilliseconds, undefined, { signal: timeout.signal }).catch(() => undefined);
+    const late = sleep(closeTimeoutMilliseconds, undefined, { signal: timeout.signal }).catch(() => undefined);
     await Promise.race([this.#writing, late]);
     timeout.abort();
     this.#stop.abort();
@@ -59,7 +68,7 @@ export class StandardOutput {
       while (rest.length > 0) {
         if (signal.aborted) return;
         const count = await writeSome(this.#descriptor, rest);
-        if (count === 0) await sleep(fullMilliseconds, undefined, { ref: false, signal }).catch(() => undefined);
+        if (count === 0) await sleep(retryMilliseconds, undefined, { ref: false, signal }).catch(() => undefined);
         rest = rest.subarray(count);
       }
       resolve();
@@ -68,7 +77,10 @@ export class StandardOutput {
   }
 }
 
-/** @returns how many bytes; 0 for a pipe that is full, and for any failure: there is no other place to tell of it */
+/**
+ * Writes as much as possible and returns the number of bytes written. Returns 0 for a full pipe and for any other
+ * error, because there is nowhere else to report it.
+ */
 async function writeSome(descriptor: number, bytes: Buffer): Promise<number> {
   try {
     return (await write(descriptor, bytes)).bytesWritten;
@@ -77,19 +89,22 @@ async function writeSome(descriptor: number, bytes: Buffer): Promise<number> {
   }
 }
 
-/** Writes audit lines there, between those of the log; what is behind it decides when they are safe. */
-export function stdoutWriter(output: Pick<StandardOutput, 'write' | 'written'>): LineWriter {
-  let isTaken = false;
+/**
+ * Creates an audit sink that writes to standard output, between the log lines. Durability depends on whatever collects
+ * the output.
+ */
+export function createStdoutWriter(output: Pick<StandardOutput, 'write' | 'written'>): LineWriter {
+  let isQueued = false;
   return {
     kind: 'stdout',
     async write(lines, signal) {
-      // What was taken cannot be taken back: a batch that comes again is waited for, not written twice.
-      isTaken ||= output.write(joinLines(lines));
-      if (!isTaken) throw new Error('Nobody reads standard output');
+      // Queued text cannot be withdrawn, so a retried batch waits for the first attempt instead of being queued twice.
+      isQueued ||= output.write(joinLines(lines));
+      if (!isQueued) throw new Error('The standard output buffer is full: nothing is reading it');
       const { promise: late, reject } = Promise.withResolvers<never>();
       signal.addEventListener('abort', () => reject(signal.reason), { once: true });
       await Promise.race([output.written(), late]);
-      isTaken = false;
+      isQueued = false;
     },
     close: async () => {},
   };

@@ -2,9 +2,9 @@ import { afterAll, beforeEach, describe, expect, test } from '@jest/globals';
 import { mkdtempSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { fileWriter } from './file-writer.ts';
+import { createFileWriter } from './file-writer.ts';
 import { parseSinkAddress } from './line-writer.ts';
-import { stdoutWriter } from './standard-output.ts';
+import { createStdoutWriter } from './standard-output.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'letterlock-sinks-'));
 const never = new AbortController().signal;
@@ -17,10 +17,10 @@ beforeEach(() => {
 });
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
-describe('fileWriter()', () => {
+describe('createFileWriter()', () => {
   test('appends lines to a file that only its owner may read', async () => {
     for (const line of ['{"a":1}', '{"a":2}']) {
-      const writer = fileWriter(path);
+      const writer = createFileWriter(path);
       await writer.write([line], never);
       await writer.close();
     }
@@ -32,25 +32,25 @@ describe('fileWriter()', () => {
     ['a whole line before it', '{"a":1}\n{"a":', '{"a":1}\n'],
     ['nothing before it', '{"a":', ''],
     ['one byte', '{', ''],
-  ])('drops half a line with %s', async (_, before, after) => {
+  ])('removes a partial last line with %s', async (_, before, after) => {
     writeFileSync(path, before);
-    const writer = fileWriter(path);
+    const writer = createFileWriter(path);
     await writer.write(['{"b":1}'], never);
     await writer.close();
     expect(readFileSync(path, 'utf8')).toBe(`${after}{"b":1}\n`);
   });
 
   test.each([
-    ['something else', 'precious text without an end'],
-    ['one long line', `{"${'a'.repeat(70_000)}`],
-  ])('touches no file that holds %s', (_, text) => {
+    ['unrelated text', 'precious text without an end'],
+    ['an overlong line', `{"${'a'.repeat(70_000)}`],
+  ])('rejects and does not modify a file that contains %s', (_, text) => {
     writeFileSync(path, text);
-    expect(() => fileWriter(path)).toThrow('expected a file of audit lines');
+    expect(() => createFileWriter(path)).toThrow('expected a file of audit lines');
     expect(readFileSync(path, 'utf8')).toBe(text);
   });
 
-  test('goes on in a new file when the old one was moved', async () => {
-    const writer = fileWriter(path);
+  test('continues in a new file after the old one was renamed', async () => {
+    const writer = createFileWriter(path);
     await writer.write(['{"a":1}'], never);
     renameSync(path, `${path}.1`);
     await writer.write(['{"a":2}'], never);
@@ -59,9 +59,9 @@ describe('fileWriter()', () => {
   });
 });
 
-describe('fileWriter().reopen()', () => {
-  test('lets go of a file that was moved, and makes the next one', async () => {
-    const writer = fileWriter(path);
+describe('createFileWriter().reopen()', () => {
+  test('creates a new file immediately after the old one was renamed', async () => {
+    const writer = createFileWriter(path);
     await writer.write(['{"a":1}'], never);
     renameSync(path, `${path}.1`);
     writer.reopen!();
@@ -71,8 +71,8 @@ describe('fileWriter().reopen()', () => {
     expect([readFileSync(`${path}.1`, 'utf8'), readFileSync(path, 'utf8')]).toEqual(['{"a":1}\n', '{"a":2}\n']);
   });
 
-  test('leaves a batch under way whole in the old file', async () => {
-    const writer = fileWriter(path);
+  test('lets a batch in flight finish in the old file', async () => {
+    const writer = createFileWriter(path);
     const writing = writer.write(['{"a":1}'], never);
     renameSync(path, `${path}.1`);
     writer.reopen!();
@@ -83,12 +83,12 @@ describe('fileWriter().reopen()', () => {
   });
 });
 
-describe('stdoutWriter()', () => {
-  test('waits for a batch that comes again, and does not write it twice', async () => {
+describe('createStdoutWriter()', () => {
+  test('does not write a retried batch twice', async () => {
     const taken: string[] = [];
     const stuck = new Promise<void>(() => undefined);
     let written = stuck;
-    const writer = stdoutWriter({ write: (text) => taken.push(text) > 0, written: () => written });
+    const writer = createStdoutWriter({ write: (text) => taken.push(text) > 0, written: () => written });
     await expect(writer.write(['{"a":1}', '{"a":2}'], AbortSignal.timeout(1))).rejects.toThrow('timeout');
     written = Promise.resolve();
     await writer.write(['{"a":1}', '{"a":2}'], never);
@@ -96,13 +96,13 @@ describe('stdoutWriter()', () => {
     expect(taken).toEqual(['{"a":1}\n{"a":2}\n', '{"a":3}\n']);
   });
 
-  test('fails while too much waits', async () => {
-    const writer = stdoutWriter({ write: () => false, written: async () => undefined });
-    await expect(writer.write(['{"a":1}'], never)).rejects.toThrow('Nobody reads standard output');
+  test('fails while the output buffer is full', async () => {
+    const writer = createStdoutWriter({ write: () => false, written: async () => undefined });
+    await expect(writer.write(['{"a":1}'], never)).rejects.toThrow('The standard output buffer is full');
   });
 });
 
-describe('audit.sinks', () => {
+describe('parseSinkAddress()', () => {
   test.each([
     ['stdout', { kind: 'stdout' }],
     ['file:/var/log/letterlock/audit.jsonl', { kind: 'file', path: '/var/log/letterlock/audit.jsonl' }],
@@ -117,7 +117,7 @@ describe('audit.sinks', () => {
     ['file:/var/log/', undefined],
     ['stderr', undefined],
     ['', undefined],
-  ])('%p', (text, address) => {
+  ])('parses %p as %p', (text, address) => {
     expect(parseSinkAddress(text)).toEqual(address);
   });
 });

@@ -2,12 +2,12 @@ import { describe, expect, test } from '@jest/globals';
 import type { Operation } from '@letterlock/core';
 import { readRange, readRevision, readTransaction, type Expected } from './etcd-answer.ts';
 
-const place = 'letterlock/r/';
+const keyPrefix = 'letterlock/r/';
 const invalid = expect.objectContaining({ code: 'internal', reason: 'store_answer_invalid' });
 
 function kv(key: string, change: object = {}) {
   return {
-    key: Buffer.from(place + key),
+    key: Buffer.from(keyPrefix + key),
     value: Buffer.from(`value of ${key}`),
     create_revision: '5',
     mod_revision: '7',
@@ -15,59 +15,65 @@ function kv(key: string, change: object = {}) {
   };
 }
 
-function rangeAnswer(change: object = {}) {
+function rangeResponse(change: object = {}) {
   return { header: { revision: '10' }, kvs: [kv('a/1'), kv('a/2')], count: '9', more: false, ...change };
 }
 
 const page: Expected = { prefix: 'a/', after: undefined };
 const read = (answer: unknown, request: Expected = page, limit = 2) =>
-  readRange(answer as Parameters<typeof readRange>[0], request, place, limit);
+  readRange(answer as Parameters<typeof readRange>[0], request, keyPrefix, limit);
 
 describe('readRange()', () => {
-  test('gives entries without the place of the installation', () => {
-    const { entries, hasMore, count, revision } = read(rangeAnswer());
+  test("returns entries without the installation's key prefix", () => {
+    const { entries, hasMore, count, revision } = read(rangeResponse());
     expect(entries.map(({ key }) => key)).toEqual(['a/1', 'a/2']);
     expect(entries[0]).toMatchObject({ createRevision: 5, modRevision: 7 });
     expect(Buffer.from(entries[0]!.value).toString()).toBe('value of a/1');
     expect({ hasMore, count, revision }).toEqual({ hasMore: false, count: 9, revision: 10 });
   });
 
-  test('copies values out of the buffer that they came in', () => {
+  test('copies values out of the response buffer', () => {
     const whole = Buffer.from('secret of another call|value');
-    const answer = rangeAnswer({ kvs: [kv('a/1', { value: whole.subarray(23) })] });
+    const answer = rangeResponse({ kvs: [kv('a/1', { value: whole.subarray(23) })] });
     const { value } = read(answer).entries[0]!;
     expect(Buffer.from(value.buffer).toString()).toBe('value');
   });
 
   test.each([
-    { name: 'nothing at all', answer: undefined },
-    { name: 'no header', answer: rangeAnswer({ header: undefined }) },
-    { name: 'no revision', answer: rangeAnswer({ header: {} }) },
+    { name: 'an undefined response', answer: undefined },
+    { name: 'a response without a header', answer: rangeResponse({ header: undefined }) },
+    { name: 'a response without a revision', answer: rangeResponse({ header: {} }) },
     {
       name: 'a key of another installation',
-      answer: rangeAnswer({ kvs: [kv('a/1', { key: Buffer.from('other/r/a/1') })] }),
+      answer: rangeResponse({ kvs: [kv('a/1', { key: Buffer.from('other/r/a/1') })] }),
     },
-    { name: 'a key outside the prefix', answer: rangeAnswer({ kvs: [kv('b/1')] }) },
-    { name: 'keys out of order', answer: rangeAnswer({ kvs: [kv('a/2'), kv('a/1')] }) },
-    { name: 'a key twice', answer: rangeAnswer({ kvs: [kv('a/1'), kv('a/1')] }) },
-    { name: 'more entries than were asked for', answer: rangeAnswer({ kvs: [kv('a/1'), kv('a/2'), kv('a/3')] }) },
-    { name: 'an empty page that is not the last', answer: rangeAnswer({ kvs: [], more: true }) },
-    { name: 'a short page that is not the last', answer: rangeAnswer({ kvs: [kv('a/1')], more: true }) },
-    { name: 'more entries than it counts', answer: rangeAnswer({ count: '1' }) },
-    { name: 'no count', answer: rangeAnswer({ count: undefined }) },
-    { name: 'no value', answer: rangeAnswer({ kvs: [kv('a/1', { value: undefined })] }) },
-    { name: 'no key', answer: rangeAnswer({ kvs: [kv('a/1', { key: undefined })] }) },
-    { name: 'no revision of creation', answer: rangeAnswer({ kvs: [kv('a/1', { create_revision: '0' })] }) },
-    { name: 'a creation after the last change', answer: rangeAnswer({ kvs: [kv('a/1', { create_revision: '8' })] }) },
-    { name: 'a change after the answer', answer: rangeAnswer({ kvs: [kv('a/1', { mod_revision: '11' })] }) },
-  ])('refuses $name', ({ answer }) => {
+    { name: 'a key outside the prefix', answer: rangeResponse({ kvs: [kv('b/1')] }) },
+    { name: 'keys out of order', answer: rangeResponse({ kvs: [kv('a/2'), kv('a/1')] }) },
+    { name: 'a duplicate key', answer: rangeResponse({ kvs: [kv('a/1'), kv('a/1')] }) },
+    { name: 'more entries than the limit', answer: rangeResponse({ kvs: [kv('a/1'), kv('a/2'), kv('a/3')] }) },
+    { name: 'an empty page that is not the last', answer: rangeResponse({ kvs: [], more: true }) },
+    { name: 'a short page that is not the last', answer: rangeResponse({ kvs: [kv('a/1')], more: true }) },
+    { name: 'more entries than the reported count', answer: rangeResponse({ count: '1' }) },
+    { name: 'a response without a count', answer: rangeResponse({ count: undefined }) },
+    { name: 'an entry without a value', answer: rangeResponse({ kvs: [kv('a/1', { value: undefined })] }) },
+    { name: 'an entry without a key', answer: rangeResponse({ kvs: [kv('a/1', { key: undefined })] }) },
+    { name: 'an entry with create revision 0', answer: rangeResponse({ kvs: [kv('a/1', { create_revision: '0' })] }) },
+    {
+      name: 'an entry created after its last modification',
+      answer: rangeResponse({ kvs: [kv('a/1', { create_revision: '8' })] }),
+    },
+    {
+      name: 'an entry that is newer than the response',
+      answer: rangeResponse({ kvs: [kv('a/1', { mod_revision: '11' })] }),
+    },
+  ])('rejects $name', ({ answer }) => {
     expect(() => read(answer)).toThrow(invalid);
   });
 
-  test('refuses entries at or before the place to go on after', () => {
+  test('rejects entries at or before the pagination cursor', () => {
     const after: Expected = { prefix: 'a/', after: 'a/1' };
-    expect(() => read(rangeAnswer(), after)).toThrow(invalid);
-    expect(read(rangeAnswer({ kvs: [kv('a/2')] }), after).entries).toHaveLength(1);
+    expect(() => read(rangeResponse(), after)).toThrow(invalid);
+    expect(read(rangeResponse({ kvs: [kv('a/2')] }), after).entries).toHaveLength(1);
   });
 });
 
@@ -77,7 +83,7 @@ describe('readRevision()', () => {
   });
 
   test.each(['9007199254740992', '9223372036854775807', '-1', '01', '1e3', '1.0', ' 1', '', undefined, 7])(
-    'refuses %p, which a number cannot hold or etcd does not write',
+    "rejects %p, which is too large or not in etcd's format",
     (text) => {
       expect(() => readRevision(text)).toThrow(invalid);
     },
@@ -95,31 +101,32 @@ describe('readTransaction()', () => {
     { response_delete_range: { deleted: '1' } },
   ];
   const answer = (change: object = {}) => ({ header: { revision: '10' }, succeeded: true, responses, ...change });
-  const readAnswer = (value: unknown) => readTransaction(value as Parameters<typeof readTransaction>[0], sent, place);
+  const readAnswer = (value: unknown) =>
+    readTransaction(value as Parameters<typeof readTransaction>[0], sent, keyPrefix);
 
-  test('gives one entry for each get of the branch that ran', () => {
+  test('returns one entry for each get in the branch that ran', () => {
     expect(readAnswer(answer())).toMatchObject({ succeeded: true, revision: 10, entries: [{ key: 'a' }] });
     const other = { succeeded: false, responses: [{ response_range: { kvs: [] } }] };
     expect(readAnswer(answer(other))).toEqual({ succeeded: false, revision: 10, entries: [undefined] });
   });
 
   test.each([
-    { name: 'no verdict', change: { succeeded: undefined } },
+    { name: 'a response without the succeeded flag', change: { succeeded: undefined } },
     { name: 'the responses of the other branch', change: { succeeded: false } },
-    { name: 'a response too few', change: { responses: responses.slice(0, 2) } },
-    { name: 'a response too many', change: { responses: [...responses, { response_put: {} }] } },
-    { name: 'responses in another order', change: { responses: responses.toReversed() } },
+    { name: 'too few responses', change: { responses: responses.slice(0, 2) } },
+    { name: 'too many responses', change: { responses: [...responses, { response_put: {} }] } },
+    { name: 'responses in the wrong order', change: { responses: responses.toReversed() } },
     { name: 'an empty response', change: { responses: [{}, ...responses.slice(1)] } },
     {
-      name: 'an entry of another key',
+      name: 'an entry for a different key',
       change: { responses: [{ response_range: { kvs: [kv('x')] } }, ...responses.slice(1)] },
     },
     {
       name: 'two entries for one key',
       change: { responses: [{ response_range: { kvs: [kv('a'), kv('a')] } }, ...responses.slice(1)] },
     },
-    { name: 'a revision that is none', change: { header: { revision: 'x' } } },
-  ])('refuses $name', ({ change }) => {
+    { name: 'a revision that is not a number', change: { header: { revision: 'x' } } },
+  ])('rejects $name', ({ change }) => {
     expect(() => readAnswer(answer(change))).toThrow(invalid);
   });
 });

@@ -1,9 +1,12 @@
-/** Reads what etcd answered, after checking that it is an answer to what was asked. @module */
+/**
+ * Parses etcd's responses and checks that each one matches its request.
+ * @module
+ */
 import type { Entry, Operation, TransactionResponse } from '@letterlock/core';
 import { ProblemError } from '@letterlock/protocol';
 import type { IKeyValue, IRangeResponse, ITxnResponse } from 'etcd3';
 
-/** The parts of the library's answers that are read; anything in them may be missing. */
+/** A response type of the client library in which any field may be missing. */
 type Loose<T> = T extends readonly (infer I)[]
   ? readonly Loose<I>[] | undefined
   : T extends Buffer
@@ -12,111 +15,126 @@ type Loose<T> = T extends readonly (infer I)[]
       ? { readonly [K in keyof T]?: Loose<T[K]> } | null | undefined
       : T | undefined;
 
-function invalid(what: string): ProblemError {
+function invalidResponse(what: string): ProblemError {
   return new ProblemError('internal', {
     reason: 'store_answer_invalid',
-    cause: new Error(`Cannot use the answer of etcd: ${what}`),
+    cause: new Error(`Invalid response from etcd: ${what}`),
   });
 }
 
-/** A 64-bit integer that came as text. Revisions beyond 2^53 are refused: at 100,000 changes a second that is 2,800 years away. */
+/**
+ * Parses a 64-bit integer that etcd sent as a decimal string. Values of 2^53 or more are rejected; at 100,000 changes
+ * per second, a revision would need 2,800 years to get there.
+ */
 export function readRevision(text: unknown): number {
   const isDecimal = typeof text === 'string' && /^(?:0|[1-9]\d{0,15})$/.test(text);
   const revision = isDecimal ? Number(text) : Number.NaN;
-  if (!Number.isSafeInteger(revision)) throw invalid('a number is not an integer below 2^53');
+  if (!Number.isSafeInteger(revision)) throw invalidResponse('a number is not an integer below 2^53');
   return revision;
 }
 
-/** One answer to a range. */
+/** One page of results from a range request. */
 export interface ReadPage {
   readonly entries: readonly Entry[];
-  /** More keys than were asked for are in the range. */
+  /** Whether the range contains more keys than this page. */
   readonly hasMore: boolean;
-  /** All keys in the range. */
+  /** The total number of keys in the range. */
   readonly count: number;
   readonly revision: number;
 }
 
-/** What entries of a range must be: below a prefix and behind a key. */
+/** The conditions that every key in a range response must meet: it starts with `prefix` and sorts after `after`. */
 export interface Expected {
   readonly prefix: string;
   readonly after: string | undefined;
 }
 
-/** @param place - where our keys begin. @throws 'internal' (reason store_answer_invalid) */
-export function readRange(answer: Loose<IRangeResponse>, expected: Expected, place: string, limit: number): ReadPage {
-  const revision = readRevision(answer?.header?.revision);
-  const entries = (answer?.kvs ?? []).map((kv) => readEntry(kv, place, revision));
-  const count = readRevision(answer?.count);
-  const hasMore = answer?.more === true;
-  if (entries.length > limit || count < entries.length) throw invalid('not as many entries as it says');
-  if (hasMore && entries.length < limit) throw invalid('a short page that is not the last');
+/**
+ * Validates a range response and converts it to a page of entries.
+ * @param keyPrefix - The prefix of all of this installation's records in etcd. It is removed from the returned keys.
+ * @throws 'internal' (reason store_answer_invalid) if the response does not match the request.
+ */
+export function readRange(raw: Loose<IRangeResponse>, expected: Expected, keyPrefix: string, limit: number): ReadPage {
+  const revision = readRevision(raw?.header?.revision);
+  const entries = (raw?.kvs ?? []).map((kv) => readEntry(kv, keyPrefix, revision));
+  const count = readRevision(raw?.count);
+  const hasMore = raw?.more === true;
+  if (entries.length > limit || count < entries.length)
+    throw invalidResponse('it has more entries than the limit or its own count allows');
+  if (hasMore && entries.length < limit) throw invalidResponse('a page that is not the last has too few entries');
   let last = expected.after;
   for (const { key } of entries) {
-    if (!key.startsWith(expected.prefix)) throw invalid('an entry outside the prefix');
-    if (last !== undefined && key <= last) throw invalid('entries out of order');
+    if (!key.startsWith(expected.prefix)) throw invalidResponse('an entry is outside the requested prefix');
+    if (last !== undefined && key <= last) throw invalidResponse('the entries are out of order');
     last = key;
   }
   return { entries, hasMore, count, revision };
 }
 
-/** What came to one transaction, before it is read; a part of a batch has no header of its own. */
-export type LooseTransactionAnswer = Loose<ITxnResponse>;
+/** The unvalidated response to one transaction. A transaction in a batch has no header of its own. */
+export type RawTransactionResponse = Loose<ITxnResponse>;
 
 /**
- * The answers to the parts of a batch. All happened in one commit, so all have its revision.
- * @throws 'internal' (reason store_answer_invalid): the parts may have happened
+ * Splits the response to a batch into one response per transaction. The batch is a single commit, so they all get its
+ * revision.
+ * @throws 'internal' (reason store_answer_invalid) if the response is malformed. The transactions may still have been
+ * applied.
  */
-export function partsOf(answer: LooseTransactionAnswer, count: number): readonly LooseTransactionAnswer[] {
-  const responses = answer?.responses ?? [];
-  if (answer?.succeeded !== true || responses.length !== count) throw invalid('not one response for each part');
+export function splitBatchResponse(raw: RawTransactionResponse, count: number): readonly RawTransactionResponse[] {
+  const responses = raw?.responses ?? [];
+  if (raw?.succeeded !== true || responses.length !== count)
+    throw invalidResponse('the batch does not have one response per transaction');
   return responses.map((response) => {
-    // A plain read has no branches.
-    if (response?.response_range) return { header: answer.header, succeeded: true, responses: [response] };
+    // A single-key read is sent as a range request, not as a nested transaction.
+    if (response?.response_range) return { header: raw.header, succeeded: true, responses: [response] };
     const part = response?.response_txn;
-    if (part === undefined || part === null) throw invalid('a response of another kind');
-    return { header: answer.header, succeeded: part.succeeded, responses: part.responses };
+    if (part === undefined || part === null) throw invalidResponse('the response type does not match the operation');
+    return { header: raw.header, succeeded: part.succeeded, responses: part.responses };
   });
 }
 
 /**
- * @param sent - the operations of both branches, in the order in which they were sent
- * @throws 'internal' (reason store_answer_invalid): the transaction may have happened
+ * Validates a transaction response and extracts the entries that its get operations read.
+ * @param sent - The operations of both branches, in the order in which they were sent.
+ * @throws 'internal' (reason store_answer_invalid) if the response is malformed. The transaction may still have been
+ * applied.
  */
 export function readTransaction(
-  answer: LooseTransactionAnswer,
+  raw: RawTransactionResponse,
   sent: { readonly then: readonly Operation[]; readonly otherwise: readonly Operation[] },
-  place: string,
+  keyPrefix: string,
 ): TransactionResponse {
-  const revision = readRevision(answer?.header?.revision);
-  const { succeeded } = answer ?? {};
-  if (typeof succeeded !== 'boolean') throw invalid('it does not say which branch ran');
+  const revision = readRevision(raw?.header?.revision);
+  const { succeeded } = raw ?? {};
+  if (typeof succeeded !== 'boolean') throw invalidResponse('it does not say which branch ran');
   const operations = succeeded ? sent.then : sent.otherwise;
-  const responses = answer?.responses ?? [];
-  if (responses.length !== operations.length) throw invalid('not one response for each operation');
+  const responses = raw?.responses ?? [];
+  if (responses.length !== operations.length)
+    throw invalidResponse('the transaction does not have one response per operation');
   const entries: (Entry | undefined)[] = [];
   for (const [index, operation] of operations.entries()) {
     const response = responses[index];
     const member = { get: 'response_range', put: 'response_put', delete: 'response_delete_range' } as const;
     const part = response?.[member[operation.do]];
-    if (part === undefined || part === null) throw invalid('a response of another kind');
+    if (part === undefined || part === null) throw invalidResponse('the response type does not match the operation');
     if (operation.do !== 'get') continue;
-    const found = (response?.response_range?.kvs ?? []).map((kv) => readEntry(kv, place, revision));
-    if (found.length > 1 || found.some(({ key }) => key !== operation.key)) throw invalid('an entry of another key');
+    const found = (response?.response_range?.kvs ?? []).map((kv) => readEntry(kv, keyPrefix, revision));
+    if (found.length > 1 || found.some(({ key }) => key !== operation.key))
+      throw invalidResponse('a get returned an entry for a different key');
     entries.push(found[0]);
   }
   return { succeeded, revision, entries };
 }
 
-function readEntry(kv: Loose<IKeyValue>, place: string, newest: number): Entry {
+function readEntry(kv: Loose<IKeyValue>, keyPrefix: string, newest: number): Entry {
   const { key, value } = kv ?? {};
-  if (!Buffer.isBuffer(key) || !Buffer.isBuffer(value)) throw invalid('an entry without key or value');
+  if (!Buffer.isBuffer(key) || !Buffer.isBuffer(value)) throw invalidResponse('an entry has no key or no value');
   const name = key.toString('latin1');
-  if (!name.startsWith(place)) throw invalid('an entry of another installation');
+  if (!name.startsWith(keyPrefix)) throw invalidResponse('an entry belongs to another installation');
   const createRevision = readRevision(kv?.create_revision);
   const modRevision = readRevision(kv?.mod_revision);
   const isOrdered = createRevision > 0 && createRevision <= modRevision && modRevision <= newest;
-  if (!isOrdered) throw invalid('revisions that contradict each other');
-  // A copy: the library's buffer is a view of everything that came with it.
-  return { key: name.slice(place.length), value: new Uint8Array(value), createRevision, modRevision };
+  if (!isOrdered) throw invalidResponse('the revisions of an entry are inconsistent');
+  // Copy the value, because the library's buffer is a view into the whole response, including other entries.
+  return { key: name.slice(keyPrefix.length), value: new Uint8Array(value), createRevision, modRevision };
 }

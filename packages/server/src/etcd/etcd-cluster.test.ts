@@ -5,12 +5,12 @@ import { isProblemError } from '@letterlock/protocol';
 import { EtcdStore } from './etcd-store.ts';
 import { buildMilliseconds, EtcdServer } from './testing/etcd-server.ts';
 
-// Every write reaches a disk that others use too.
+// Writes can be slow, because other tests share the disk.
 jest.setTimeout(180_000);
 
 const memberCount = 3;
 const claimers = 50;
-/** How long a cluster may take to agree on another leader; several times what it takes. */
+/** The time allowed for a leader election, which is several times what it normally takes. */
 const recoveryMilliseconds = 30_000;
 
 let servers: readonly EtcdServer[];
@@ -34,8 +34,8 @@ function newPrefix(): string {
   return `world-${worlds}/`;
 }
 
-/** Until the first answer. @returns the failures before it */
-async function untilAnswered(store: Store): Promise<readonly string[]> {
+/** Writes until a call succeeds, and returns the reasons of the failures before that. */
+async function writeUntilSuccess(store: Store): Promise<readonly string[]> {
   const failures: string[] = [];
   const until = Date.now() + recoveryMilliseconds;
   for (;;) {
@@ -58,7 +58,7 @@ afterAll(async () => {
 });
 
 describe('a cluster of three members', () => {
-  test('of 50 claimers at three replicas exactly one owns the wrap', async () => {
+  test('gives a wrap to exactly one of 50 concurrent claimers on three replicas', async () => {
     const prefix = newPrefix();
     const stores = servers.map((_, index) => openStore(prefix, index));
     const world = new WrapWorld({ store: () => stores[0]!, replica: 'AAAAAAAAAAA' });
@@ -78,13 +78,13 @@ describe('a cluster of three members', () => {
       const codes = answers.flatMap((answer) => (answer.status === 'rejected' ? [answer.reason.code] : []));
       expect(owners).toHaveLength(1);
       expect(codes).toEqual(Array.from({ length: claimers - 1 }, () => 'already_claimed'));
-      // The owner may have it again, at every replica; nobody else may.
+      // The owner can fetch the wrap again from every replica.
       const owner = claims[answers.findIndex(({ status }) => status === 'fulfilled')]!;
       for (const replica of replicas) await world.openAs(reader, wrap.id, owner.request, {}, replica);
     }
   });
 
-  test('a claim made at one replica goes on at another, and ends at a third', async () => {
+  test('lets a claim start on one replica, continue on a second and finish on a third', async () => {
     const prefix = newPrefix();
     const [first, second, third] = servers.map((_, index) => openStore(prefix, index));
     const world = new WrapWorld({ store: () => first!, replica: 'AAAAAAAAAAA' });
@@ -100,13 +100,13 @@ describe('a cluster of three members', () => {
   });
 
   test.each([0, 1, 2])(
-    'the loss of member %d costs a few calls, and no entry',
+    'loses no data and fails only a few calls when member %d is killed',
     async (index) => {
       const prefix = newPrefix();
       const store = openStore(prefix, index, 2000);
       await store.transact({ compare: [], then: [{ do: 'put', key: 'kept', value: Buffer.from('1') }] });
       await servers[index]!.kill();
-      const failures = await untilAnswered(store);
+      const failures = await writeUntilSuccess(store);
       expect(failures.length).toBeLessThan(10);
       expect(store.choice.current).not.toBe(index);
       expect((await store.range({ key: 'kept' })).entries).toHaveLength(1);
@@ -115,23 +115,23 @@ describe('a cluster of three members', () => {
     60_000,
   );
 
-  test('a member that hangs is left after one deadline', async () => {
+  test('switches away from a hung member after one timeout', async () => {
     const store = openStore(newPrefix(), 0, 1000);
-    await untilAnswered(store);
+    await writeUntilSuccess(store);
     const index = store.choice.current;
     await servers[index]!.pause();
     try {
       await expect(store.range({ key: 'a' })).rejects.toMatchObject({ code: 'unavailable', reason: 'store_timeout' });
       expect(store.choice.current).not.toBe(index);
-      await untilAnswered(store);
+      await writeUntilSuccess(store);
     } finally {
       servers[index]!.resume();
     }
   });
 
-  test('a minority changes nothing and answers nothing', async () => {
+  test('fails reads and writes while only a minority of members is running', async () => {
     const store = openStore(newPrefix(), 0, 1000);
-    await untilAnswered(store);
+    await writeUntilSuccess(store);
     const key = 'a';
     const write = (value: string) =>
       store.transact({
@@ -148,8 +148,8 @@ describe('a cluster of three members', () => {
       await expect(call()).rejects.toMatchObject({ code: 'unavailable' });
     }
     await Promise.all([servers[1]!.restart(), servers[2]!.restart()]);
-    await untilAnswered(store);
-    // The write without an answer may have happened since: what counts is that it did not happen twice.
+    await writeUntilSuccess(store);
+    // The write that timed out may have been applied since. What matters is that only one of the two writes was.
     const { succeeded } = await write('2');
     const [entry] = (await store.range({ key })).entries;
     expect(Buffer.from(entry!.value).toString()).toBe(succeeded ? '2' : '1');

@@ -3,12 +3,12 @@ import { isProblemError } from '@letterlock/protocol';
 import { EtcdStore } from './etcd-store.ts';
 import { buildMilliseconds, EtcdServer } from './testing/etcd-server.ts';
 
-// Every write reaches a disk that others use too.
+// Writes can be slow, because other tests share the disk.
 jest.setTimeout(180_000);
 
 const rounds = 3;
 const writers = 16;
-/** Acknowledged writes after which etcd is killed. */
+/** The number of acknowledged writes after which etcd is killed. */
 const writesBeforeKill = 300;
 
 let server: EtcdServer;
@@ -24,7 +24,7 @@ afterAll(async () => {
   await server.close();
 });
 
-test('kill -9 of etcd under load loses nothing that was acknowledged', async () => {
+test('loses no acknowledged write when etcd is killed under load', async () => {
   const acknowledged = new Map<string, number>();
   const unknown = new Set<string>();
   for (let round = 0; round < rounds; round += 1) {

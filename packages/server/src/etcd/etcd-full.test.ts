@@ -5,7 +5,7 @@ import { EtcdMaintenance } from './etcd-maintenance.ts';
 import { EtcdStore } from './etcd-store.ts';
 import { buildMilliseconds, EtcdServer } from './testing/etcd-server.ts';
 
-// Every write reaches a disk that others use too.
+// Writes can be slow, because other tests share the disk.
 jest.setTimeout(180_000);
 
 const quotaBackendBytes = 4_194_304;
@@ -24,7 +24,7 @@ afterAll(async () => {
   await server.close();
 });
 
-/** Old revisions of one key are what fills a database whose records come and go. */
+/** Fills the database with old revisions of one key, as short-lived records would, and returns the first error. */
 async function fill(): Promise<unknown> {
   const put: Transaction = { compare: [], then: [{ do: 'put', key: 'filler', value: Buffer.alloc(262_144, 1) }] };
   for (let writes = 0; writes < 100; writes += 1) {
@@ -37,13 +37,13 @@ async function fill(): Promise<unknown> {
   return undefined;
 }
 
-test('a full database refuses with its reason, consumes nothing, and recovers by itself', async () => {
+test('a full database rejects writes with store_full, consumes no wrap, and recovers after maintenance', async () => {
   const world = new WrapWorld({ store: () => store });
   const wrap = await world.makeWrap();
   await world.storeAs(writer, wrap);
   const isFull = { code: 'unavailable', reason: 'store_full' };
   expect(await fill()).toMatchObject(isFull);
-  // Together in one turn: a read must not share the fate of a write.
+  // Send both in the same event loop turn: the read must not fail together with the write.
   const write = store.transact({ compare: [], then: [{ do: 'put', key: 'another', value: Buffer.alloc(1) }] });
   const read = store.range({ key: 'filler' });
   await expect(write).rejects.toMatchObject(isFull);

@@ -1,4 +1,7 @@
-/** Kill at every store call of an open and of a write, on a real etcd. @module */
+/**
+ * Kills the service at every store call of a wrap open and of a secret write, against a real etcd.
+ * @module
+ */
 import { afterAll, beforeAll, expect, jest, test } from '@jest/globals';
 import {
   killEverywhere,
@@ -13,7 +16,7 @@ import {
 import { EtcdStore } from './etcd-store.ts';
 import { buildMilliseconds, EtcdServer } from './testing/etcd-server.ts';
 
-// Every write reaches a disk that others use too.
+// Writes can be slow, because other tests share the disk.
 jest.setTimeout(180_000);
 
 let server: EtcdServer;
@@ -43,7 +46,7 @@ const rows: readonly { readonly name: string; readonly prepare: (store: JournalS
     .map((each) => ({ name: each.name, prepare: (store: JournalStore) => prepareSecret(each, store) })),
 ];
 
-test.each(rows)('$name: killed at each call, a new process finishes it', async ({ name, prepare }) => {
+test.each(rows)('$name: a new process completes it after a kill at any store call', async ({ name, prepare }) => {
   const tally = await killEverywhere(prepare, openStore);
   process.stdout.write(`${tallyLine(`etcd, ${name}`, tally)}\n`);
   expect(tally.kills).toBeGreaterThanOrEqual(2);

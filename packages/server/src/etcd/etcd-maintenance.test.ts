@@ -30,7 +30,7 @@ beforeEach(() => {
 });
 
 describe('compaction', () => {
-  /** What each minute of one or several replicas forgets. */
+  /** Runs each replica's maintenance once per simulated minute, and returns the revision that each run compacted to. */
   const runMinutes = async (replicas: readonly EtcdMaintenance[], minutes: number): Promise<(number | undefined)[]> => {
     const compacted: (number | undefined)[] = [];
     for (let minute = 0; minute < minutes; minute += 1) {
@@ -41,9 +41,9 @@ describe('compaction', () => {
     return compacted;
   };
 
-  test('forgets every five minutes what was older at the time before', async () => {
+  test('compacts every five minutes, up to the revision of the previous turn', async () => {
     const compacted = await runMinutes([newMaintenance()], 16);
-    // The records of the turns are written at 102, 604 and 1105; defragmenting writes one too.
+    // The compaction turns are recorded at revisions 102, 604 and 1105. Defragmentation also writes one record.
     expect(compacted.flatMap((to, minute) => (to === undefined ? [] : [{ minute, to }]))).toEqual([
       { minute: 5, to: 102 },
       { minute: 10, to: 604 },
@@ -51,27 +51,27 @@ describe('compaction', () => {
     ]);
   });
 
-  test('is done once for all replicas: etcd walks all that is stored for each', async () => {
+  test('runs on only one replica per turn', async () => {
     const replicas = [newMaintenance(), newMaintenance(), newMaintenance()];
     const compacted = await runMinutes(replicas, 11);
     expect(compacted.filter((to) => to !== undefined)).toEqual([102, 604]);
   });
 
-  test('goes on where the replica that took the last turn is gone', async () => {
+  test('continues when the replica that took the last turn has stopped', async () => {
     const others = [newMaintenance(), newMaintenance()];
     await runMinutes([newMaintenance(), ...others], 5);
     const compacted = await runMinutes(others, 2);
     expect(compacted.filter((to) => to !== undefined)).toEqual([102]);
   });
 
-  test('keeps five minutes for a replica that starts later', async () => {
+  test('waits five minutes on a replica that starts later', async () => {
     await runMinutes([newMaintenance()], 1);
     clock.advance(86_400);
     const compacted = await runMinutes([newMaintenance()], 6);
     expect(compacted).toEqual([undefined, undefined, undefined, undefined, undefined, 102]);
   });
 
-  test('is content when another replica has forgotten more', async () => {
+  test('reports no failure when another replica has already compacted further', async () => {
     const maintenance = newMaintenance();
     await maintenance.run();
     clock.advance(300);
@@ -79,14 +79,14 @@ describe('compaction', () => {
     expect(await maintenance.run()).toMatchObject({ failed: [] });
   });
 
-  test('does not trust a wall clock that was stepped', async () => {
+  test('ignores a jump of the wall clock', async () => {
     const maintenance = newMaintenance();
     await maintenance.run();
     clock.step(86_400);
     expect((await maintenance.run()).compactedTo).toBeUndefined();
   });
 
-  test('keeps everything while the alarm of a full database is not raised, and nothing while it is', async () => {
+  test('discards all history only while the NOSPACE alarm is active', async () => {
     const maintenance = newMaintenance();
     cluster.revision = 50;
     expect((await maintenance.run()).compactedTo).toBeUndefined();
@@ -100,12 +100,12 @@ describe('defragmentation', () => {
     Object.assign(members[1]!, { databaseBytes: 128 * mebibyte, usedBytes: 10 * mebibyte });
   };
 
-  test('is not done at the first start', async () => {
+  test('does not run on the first start', async () => {
     makeWasteful();
     expect((await newMaintenance().run()).defragmented).toEqual([]);
   });
 
-  test('is done every week, to all members, one after the other', async () => {
+  test('runs on every member in turn once a week', async () => {
     const maintenance = newMaintenance();
     await maintenance.run();
     clock.advance(week - 1);
@@ -119,7 +119,7 @@ describe('defragmentation', () => {
     { name: 'a file that is mostly free', databaseBytes: 128 * mebibyte, usedBytes: 63 * mebibyte, is: ['b'] },
     { name: 'a file that is half used', databaseBytes: 128 * mebibyte, usedBytes: 64 * mebibyte, is: [] },
     { name: 'a small file', databaseBytes: 63 * mebibyte, usedBytes: mebibyte, is: [] },
-  ])('after an hour, of $name: $is', async ({ databaseBytes, usedBytes, is }) => {
+  ])('selects $is after an hour for $name', async ({ databaseBytes, usedBytes, is }) => {
     const maintenance = newMaintenance();
     await maintenance.run();
     Object.assign(members[1]!, { databaseBytes, usedBytes });
@@ -129,7 +129,7 @@ describe('defragmentation', () => {
     expect((await maintenance.run()).defragmented).toEqual(is);
   });
 
-  test('of several replicas one takes the turn', async () => {
+  test('runs on only one of several replicas', async () => {
     const replicas = [newMaintenance(), newMaintenance(), newMaintenance()];
     for (const replica of replicas) await replica.run();
     clock.advance(week);
@@ -137,7 +137,7 @@ describe('defragmentation', () => {
     expect(reports.filter(({ defragmented }) => defragmented.length > 0)).toHaveLength(1);
   });
 
-  test('keeps calls away from a member that is busy with it', async () => {
+  test('routes calls away from the member being defragmented', async () => {
     const maintenance = newMaintenance();
     await maintenance.run();
     clock.advance(week);
@@ -151,41 +151,41 @@ describe('defragmentation', () => {
     expect(current).toEqual([-1, -1, -1]);
   });
 
-  test('goes on with the others when one member is away, and says which', async () => {
+  test('skips and reports an unavailable member', async () => {
     const maintenance = newMaintenance();
     await maintenance.run();
     clock.advance(week);
-    members[1]!.isAway = true;
+    members[1]!.isUnavailable = true;
     const { defragmented, failed } = await maintenance.run();
     expect(defragmented).toEqual(['a', 'c']);
     expect(failed).toEqual(['b']);
   });
 
-  test('is done again when the record of the last time lies far ahead', async () => {
+  test('runs when the last turn has a timestamp far in the future', async () => {
     cluster.turns.set(turnKey, { value: Buffer.from(String(clock.nowSeconds() + 2 * week)), revision: 1 });
     expect((await newMaintenance().run()).defragmented).toEqual(['a', 'b', 'c']);
   });
 
-  test('takes a record that it cannot read for none', async () => {
+  test('treats an unparsable turn record as missing', async () => {
     cluster.turns.set(turnKey, { value: Buffer.from('x'), revision: 1 });
     expect((await newMaintenance().run()).defragmented).toEqual([]);
     expect(cluster.turns.get(turnKey)?.value.toString()).toBe(String(clock.nowSeconds()));
   });
 });
 
-describe('the alarm of a full database', () => {
+describe('the NOSPACE alarm', () => {
   beforeEach(() => {
     cluster.alarms = [{ memberID: '1', alarm: 'Nospace' }];
   });
 
-  test('is lifted after compaction and defragmentation', async () => {
+  test('is cleared after compaction and defragmentation', async () => {
     const report = await newMaintenance().run();
     expect(report).toMatchObject({ compactedTo: 1, defragmented: ['a', 'b', 'c'], disarmed: 1, alarms: ['Nospace'] });
     expect(cluster.alarms).toEqual([]);
     expect(calls('transact')).toEqual([]);
   });
 
-  test('is fought at each member by deleting what was compacted first, or defragmenting would keep it', async () => {
+  test('makes each member compact physically before it is defragmented', async () => {
     cluster.revision = 9;
     await newMaintenance().run();
     const steps = ['compact 9 physically', 'defragment'];
@@ -196,7 +196,7 @@ describe('the alarm of a full database', () => {
     ]);
   });
 
-  test('is not fought more often than every five minutes', async () => {
+  test('triggers a repair at most every five minutes', async () => {
     const maintenance = newMaintenance();
     await maintenance.run();
     cluster.alarms = [{ memberID: '1', alarm: 'Nospace' }];
@@ -206,7 +206,7 @@ describe('the alarm of a full database', () => {
     expect(await maintenance.run()).toMatchObject({ defragmented: ['a', 'b', 'c'], disarmed: 1 });
   });
 
-  test('stays when nothing could be defragmented', async () => {
+  test('stays active when no member could be defragmented', async () => {
     for (const member of members) {
       member.defragment = async () => {
         throw new Error('14 UNAVAILABLE');
@@ -216,14 +216,14 @@ describe('the alarm of a full database', () => {
     expect(cluster.alarms).toHaveLength(1);
   });
 
-  test('is never taken for the alarm of damaged data, which stays', async () => {
+  test('is not confused with the CORRUPT alarm, which stays active', async () => {
     cluster.alarms = [{ memberID: '1', alarm: 'Corrupt' }];
     expect(await newMaintenance().run()).toMatchObject({ alarms: ['Corrupt'], disarmed: 0 });
     expect(cluster.alarms).toHaveLength(1);
   });
 });
 
-test('where etcd lets it do neither, that is no failure, and is said once', async () => {
+test('reports missing maintenance permissions once, and not as a member failure', async () => {
   const maintenance = newMaintenance();
   const denied = Object.assign(new Error('7 PERMISSION_DENIED: etcdserver: permission denied'), { code: 7 });
   for (const member of members) {
@@ -234,11 +234,11 @@ test('where etcd lets it do neither, that is no failure, and is said once', asyn
   await maintenance.run();
   clock.advance(week);
   const report = { failed: [], defragmented: [], compactedTo: undefined };
-  expect(await maintenance.run()).toMatchObject({ ...report, isLeftToOthers: true });
-  expect(await maintenance.run()).toMatchObject({ ...report, isLeftToOthers: false });
+  expect(await maintenance.run()).toMatchObject({ ...report, isNewlyDenied: true });
+  expect(await maintenance.run()).toMatchObject({ ...report, isNewlyDenied: false });
 });
 
-test('a cluster that is away altogether is reported, not thrown', async () => {
-  for (const member of members) member.isAway = true;
+test('reports a completely unavailable cluster instead of throwing', async () => {
+  for (const member of members) member.isUnavailable = true;
   expect(await newMaintenance().run()).toMatchObject({ failed: ['a', 'b', 'c'], databaseBytes: 0 });
 });

@@ -1,48 +1,56 @@
 /**
- * Keeps etcd small: forgets old revisions, gives free pages back, and lifts the alarm of a full database once there is room. Never two members at a time.
+ * Limits the size of etcd's database: compacts old revisions, defragments the members, and clears the NOSPACE alarm
+ * once space has been freed. Members are defragmented one at a time.
  * @module
  */
 import type { MachineClock } from '@letterlock/core';
-import { failureOf, type MemberChoice } from './member-choice.ts';
+import { classifyFailure, type MemberChoice } from './member-choice.ts';
 import { readRevision } from './etcd-answer.ts';
 import type { EtcdMember, MemberStatus } from './etcd-member.ts';
 
 /**
- * Revisions younger than this are kept: a reader that follows changes may be that far behind.
- * It is the pause between two compactions too, whatever the number of replicas: etcd walks all that is stored for each.
+ * How long old revisions are retained, because a reader that follows changes may lag this far behind. This is also the
+ * interval between compactions across all replicas, because every compaction makes etcd scan all stored data.
  */
 const retentionSeconds = 300;
 const weekSeconds = 604_800;
-/** Time between two defragmentations for a bad ratio: longer than any takes, so that it stands for a lock. */
+/**
+ * The minimum interval between defragmentations that are triggered by wasted space. It is longer than any
+ * defragmentation takes, so it also acts as a lock.
+ */
 const hourSeconds = 3600;
-/** Below this size nothing is gained. */
+/** Databases smaller than this are not worth defragmenting because of wasted space. */
 const smallDatabaseBytes = 67_108_864;
-/** Part of the file in use below which rewriting it pays. */
-const goodRatio = 0.5;
+/** A database file is worth defragmenting when less than this fraction of it is in use. */
+const minUsedRatio = 0.5;
 
 export interface MaintenanceOptions {
   readonly members: readonly EtcdMember[];
   readonly choice: MemberChoice;
   readonly clock: MachineClock;
-  /** That of the store. */
+  /** The installation's key prefix, which must be the same as the store's. */
   readonly prefix: string;
 }
 
-/** What one run found and did. */
+/** The findings and actions of one maintenance run. */
 export interface MaintenanceReport {
   readonly compactedTo: number | undefined;
   /** Endpoints that were defragmented. */
   readonly defragmented: readonly string[];
-  /** Kinds of alarms that were found, and how many were lifted. */
+  /** The types of alarm that were active at the start of the run. */
   readonly alarms: readonly string[];
+  /** The number of alarms that the run cleared. */
   readonly disarmed: number;
-  /** Of the largest member. */
+  /** The size of the largest database file among the members. */
   readonly databaseBytes: number;
   readonly usedBytes: number;
-  /** Endpoints that did not answer, or failed at what they were asked. */
+  /** The endpoints that did not respond or returned an error. */
   readonly failed: readonly string[];
-  /** Found in this run: etcd lets this client keep records and no more, so that who runs etcd keeps it small. */
-  readonly isLeftToOthers: boolean;
+  /**
+   * Whether this run was the first to find that etcd denies this client compaction or defragmentation. The etcd
+   * operator must then do that work.
+   */
+  readonly isNewlyDenied: boolean;
 }
 
 interface Measured {
@@ -52,31 +60,36 @@ interface Measured {
   readonly usedBytes: number;
 }
 
-/** Work that takes turns. The names are those of the records, beside those of the store port; `maintenance` is defragmentation. */
+/**
+ * A task that replicas take turns at. Each name is also the key of the record that tracks the task's last turn, which
+ * is stored next to the service's records. `maintenance` means defragmentation.
+ */
 type Work = 'compaction' | 'maintenance';
 
-/** The last turn of one kind of work: `revision` is that of its record, '0' for none. */
+/** The most recent turn at a task. `revision` is the revision of its record, or '0' if there is no record yet. */
 interface Turn {
   readonly revision: string;
   readonly atSeconds: number | undefined;
 }
 
 /**
- * Every replica runs one. A turn at compacting or defragmenting is taken by one compare-and-swap on a record of its own, and
- * stands for longer than the work lasts.
+ * Compacts and defragments etcd. Every replica runs an instance. A replica claims a turn at either task with a
+ * compare-and-swap on that task's record, and the claim lasts longer than the work does.
  */
 export class EtcdMaintenance {
-  readonly #o: MaintenanceOptions;
-  /** The last turn at compacting, and since when it is known here. */
+  readonly #options: MaintenanceOptions;
+  /** The most recent compaction turn, and the monotonic time at which this replica first saw it. */
   #lastCompaction: { readonly revision: string; readonly seenAtSeconds: number } | undefined;
   #repairedAtSeconds: number | undefined;
   #isDenied = false;
 
   constructor(options: MaintenanceOptions) {
-    this.#o = options;
+    this.#options = options;
   }
 
-  /** One run; meant for once a minute. @throws never for a member that does not answer: that is in the report */
+  /**
+   * Runs maintenance once. Call it every minute. An unresponsive member is listed in the report instead of throwing.
+   */
   async run(): Promise<MaintenanceReport> {
     const wasDenied = this.#isDenied;
     const failed = new Set<string>();
@@ -84,16 +97,16 @@ export class EtcdMaintenance {
     const alarms = await this.#alarms(failed);
     const isFull = alarms.some(({ alarm }) => alarm === 'Nospace');
     const newest = Math.max(0, ...measured.map(({ revision }) => revision));
-    // While the database is full nothing old is kept: nobody can follow changes that cannot be made.
+    // When the database is full, discard all history: no changes can be written, so no reader needs to follow them.
     const compactedTo = await this.#compact(isFull ? newest : await this.#dueForCompaction(failed), failed);
     const due = isFull ? this.#dueForRepair(measured) : await this.#dueForTurn(measured, failed);
     const defragmented = await this.#defragment(due, isFull ? newest : undefined, failed);
     let disarmed = 0;
     if (isFull && defragmented.length > 0) {
       for (const alarm of alarms.filter(({ alarm: kind }) => kind === 'Nospace')) {
-        // If it is still full the next write raises it again.
-        const isLifted = await this.#try(failed, (member) => member.disarm(alarm));
-        if (isLifted) disarmed += 1;
+        // If the database is still full, the next write raises the alarm again.
+        const isCleared = await this.#tryCurrentMember(failed, (member) => member.disarm(alarm));
+        if (isCleared) disarmed += 1;
       }
     }
     return {
@@ -104,13 +117,13 @@ export class EtcdMaintenance {
       databaseBytes: Math.max(0, ...measured.map(({ databaseBytes }) => databaseBytes)),
       usedBytes: Math.max(0, ...measured.map(({ usedBytes }) => usedBytes)),
       failed: [...failed],
-      isLeftToOthers: this.#isDenied && !wasDenied,
+      isNewlyDenied: this.#isDenied && !wasDenied,
     };
   }
 
   async #measure(failed: Set<string>): Promise<readonly (Measured & { readonly revision: number })[]> {
     const measured: (Measured & { readonly revision: number })[] = [];
-    for (const [index, member] of this.#o.members.entries()) {
+    for (const [index, member] of this.#options.members.entries()) {
       let status: MemberStatus;
       try {
         status = await member.status();
@@ -131,30 +144,33 @@ export class EtcdMaintenance {
 
   async #alarms(failed: Set<string>): Promise<Awaited<ReturnType<EtcdMember['alarms']>>> {
     let alarms: Awaited<ReturnType<EtcdMember['alarms']>> = [];
-    await this.#try(failed, async (member) => {
+    await this.#tryCurrentMember(failed, async (member) => {
       alarms = await member.alarms();
     });
     return alarms;
   }
 
-  /** @returns where history was at the last turn, once that is long ago and this replica has taken the next; 0: nothing to do */
+  /**
+   * Claims the next compaction turn if the retention period has passed since the previous turn.
+   * @returns The revision to compact to, which is that of the previous turn, or 0 if this replica has nothing to do.
+   */
   async #dueForCompaction(failed: Set<string>): Promise<number> {
     let due = 0;
-    await this.#try(failed, async (member) => {
+    await this.#tryCurrentMember(failed, async (member) => {
       const { revision } = await this.#readTurn(member, 'compaction');
-      const nowSeconds = this.#o.clock.monotonicSeconds();
-      const noted = (of: string): void => {
+      const nowSeconds = this.#options.clock.monotonicSeconds();
+      const rememberTurn = (of: string): void => {
         this.#lastCompaction = { revision: of, seenAtSeconds: nowSeconds };
       };
       const isFirst = revision === '0';
       if (!isFirst) {
-        // Each replica counts from when it saw the turn: no wall clock can make history short.
-        if (this.#lastCompaction?.revision !== revision) return noted(revision);
+        // Measure from when this replica first saw the turn, so that a wrong wall clock cannot shorten retention.
+        if (this.#lastCompaction?.revision !== revision) return rememberTurn(revision);
         if (nowSeconds - this.#lastCompaction.seenAtSeconds < retentionSeconds) return;
       }
       const taken = await this.#takeTurn(member, 'compaction', revision);
       if (taken === undefined) return;
-      noted(taken);
+      rememberTurn(taken);
       due = readRevision(revision);
     });
     return due;
@@ -162,20 +178,23 @@ export class EtcdMaintenance {
 
   async #compact(target: number, failed: Set<string>): Promise<number | undefined> {
     if (target === 0) return undefined;
-    const isDone = await this.#try(failed, async (member) => {
+    const isDone = await this.#tryCurrentMember(failed, async (member) => {
       try {
         await member.compact(target);
       } catch (error) {
-        // Another replica was here before, or who runs etcd.
-        if (failureOf(error).problem.reason !== 'store_compacted') throw error;
+        // Another replica or the etcd operator has already compacted this revision.
+        if (classifyFailure(error).problem.reason !== 'store_compacted') throw error;
       }
     });
     return isDone ? target : undefined;
   }
 
-  /** No turn can be taken while nothing can be written; every replica tries, each of them seldom. */
+  /**
+   * Selects the members to defragment while the database is full. Claiming a turn needs a write, which is impossible
+   * then, so every replica tries, at most once per retention period.
+   */
   #dueForRepair(measured: readonly Measured[]): readonly Measured[] {
-    const nowSeconds = this.#o.clock.monotonicSeconds();
+    const nowSeconds = this.#options.clock.monotonicSeconds();
     if (this.#repairedAtSeconds !== undefined && nowSeconds - this.#repairedAtSeconds < retentionSeconds) return [];
     this.#repairedAtSeconds = nowSeconds;
     return measured;
@@ -183,15 +202,15 @@ export class EtcdMaintenance {
 
   async #dueForTurn(measured: readonly Measured[], failed: Set<string>): Promise<readonly Measured[]> {
     const wasteful = measured.filter(
-      ({ databaseBytes, usedBytes }) => databaseBytes >= smallDatabaseBytes && usedBytes < databaseBytes * goodRatio,
+      ({ databaseBytes, usedBytes }) => databaseBytes >= smallDatabaseBytes && usedBytes < databaseBytes * minUsedRatio,
     );
     let due: readonly Measured[] = [];
-    await this.#try(failed, async (member) => {
+    await this.#tryCurrentMember(failed, async (member) => {
       const turn = await this.#readTurn(member, 'maintenance');
-      const nowSeconds = this.#o.clock.nowSeconds();
+      const nowSeconds = this.#options.clock.nowSeconds();
       const isFirst = turn.atSeconds === undefined;
       const age = isFirst ? 0 : nowSeconds - turn.atSeconds;
-      // A time far ahead was written by a clock that has been put right since.
+      // A timestamp far in the future was written by a clock that has since been corrected.
       const isWeekly = age >= weekSeconds || age < -weekSeconds;
       const chosen = isWeekly ? measured : age >= hourSeconds ? wasteful : [];
       if (!isFirst && chosen.length === 0) return;
@@ -201,7 +220,7 @@ export class EtcdMaintenance {
   }
 
   #keyOf(work: Work): Buffer {
-    return Buffer.from(this.#o.prefix + work, 'latin1');
+    return Buffer.from(this.#options.prefix + work, 'latin1');
   }
 
   async #readTurn(member: EtcdMember, work: Work): Promise<Turn> {
@@ -211,10 +230,14 @@ export class EtcdMaintenance {
     return { revision: kv?.mod_revision ?? '0', atSeconds: Number.isSafeInteger(atSeconds) ? atSeconds : undefined };
   }
 
-  /** @param revision - of the turn before. @returns that of this one; undefined: another replica was faster */
+  /**
+   * Claims the next turn at a task.
+   * @param revision - The revision of the previous turn.
+   * @returns The revision of the new turn, or undefined if another replica claimed it first.
+   */
   async #takeTurn(member: EtcdMember, work: Work, revision: string): Promise<string | undefined> {
     const key = this.#keyOf(work);
-    const value = Buffer.from(String(this.#o.clock.nowSeconds()));
+    const value = Buffer.from(String(this.#options.clock.nowSeconds()));
     const { succeeded, header } = await member.transact({
       compare: [{ key, result: 'Equal', target: 'Mod', mod_revision: revision }],
       success: [{ request_put: { key, value } }],
@@ -222,7 +245,10 @@ export class EtcdMaintenance {
     return succeeded ? header.revision : undefined;
   }
 
-  /** One after the other, each while the others answer for it. @param compactTo - of a full database: what must be gone before */
+  /**
+   * Defragments members one at a time, and routes store calls to the other members in the meantime.
+   * @param compactTo - If the database is full, the revision before which history must be physically deleted first.
+   */
   async #defragment(
     due: readonly Measured[],
     compactTo: number | undefined,
@@ -230,13 +256,13 @@ export class EtcdMaintenance {
   ): Promise<readonly string[]> {
     const done: string[] = [];
     for (const { member, index } of due) {
-      const release = this.#o.choice.avoid(index);
+      const release = this.#options.choice.avoid(index);
       try {
-        if (compactTo !== undefined) await forgetPhysically(member, compactTo);
+        if (compactTo !== undefined) await compactPhysically(member, compactTo);
         await member.defragment();
         done.push(member.endpoint);
       } catch (error) {
-        this.#note(error, member, failed);
+        this.#recordFailure(error, member, failed);
       } finally {
         release();
       }
@@ -244,36 +270,41 @@ export class EtcdMaintenance {
     return done;
   }
 
-  /** Asks the member that the store asks. */
-  async #try(failed: Set<string>, ask: (member: EtcdMember) => Promise<void>): Promise<boolean> {
-    const { members, choice } = this.#o;
+  /** Runs a call against the member that the store currently uses, and returns whether it succeeded. */
+  async #tryCurrentMember(failed: Set<string>, ask: (member: EtcdMember) => Promise<void>): Promise<boolean> {
+    const { members, choice } = this.#options;
     const index = choice.current;
     const member = members[index]!;
     try {
       await ask(member);
       return true;
     } catch (error) {
-      this.#note(error, member, failed);
-      if (failureOf(error).isMembers) choice.failed(index);
+      this.#recordFailure(error, member, failed);
+      if (classifyFailure(error).isMemberFault) choice.failed(index);
       return false;
     }
   }
 
-  /** Who may not do it is no member's failure: a user with a role for its prefix alone may neither compact nor defragment. */
-  #note(error: unknown, { endpoint }: EtcdMember, failed: Set<string>): void {
-    if (failureOf(error).problem.reason === 'store_denied') this.#isDenied = true;
+  /**
+   * Records a failed call. A permission error does not count against the member: an etcd user whose role covers only
+   * its own prefix may neither compact nor defragment.
+   */
+  #recordFailure(error: unknown, { endpoint }: EtcdMember, failed: Set<string>): void {
+    if (classifyFailure(error).problem.reason === 'store_denied') this.#isDenied = true;
     else failed.add(endpoint);
   }
 }
 
 /**
- * Each member deletes what was compacted at its own pace, in the background, and a defragmentation keeps what is not deleted yet.
- * Asked for a revision that is compacted already, it still waits for that. @source etcd, EtcdServer.Compact and mvcc's compactBarrier
+ * Waits until a member has physically deleted its compacted history. Members delete it in the background, and
+ * defragmentation does not free what has not been deleted yet. etcd waits for the deletion even if the revision has
+ * already been compacted.
+ * @source etcd, EtcdServer.Compact and mvcc's compactBarrier
  */
-async function forgetPhysically(member: EtcdMember, revision: number): Promise<void> {
+async function compactPhysically(member: EtcdMember, revision: number): Promise<void> {
   try {
     await member.compact(revision, { isPhysical: true });
   } catch (error) {
-    if (failureOf(error).problem.reason !== 'store_compacted') throw error;
+    if (classifyFailure(error).problem.reason !== 'store_compacted') throw error;
   }
 }

@@ -19,7 +19,7 @@ afterAll(async () => {
 });
 
 describe('connectMember()', () => {
-  test('a transaction whose answer is lost fails, and was sent once', async () => {
+  test('fails without a retry when the response to a transaction is lost', async () => {
     const key = Buffer.from('counted');
     const put = (): Promise<unknown> =>
       member.transact({ success: [{ request_put: { key, value: Buffer.from('value') } }] });

@@ -1,86 +1,93 @@
 /**
- * One member of the etcd cluster and the calls that are made to it: the only place where the client library is constructed. No call is tried again: what became
- * of one without an answer is for the caller to read (docs/protocol.md#9-storage).
+ * The connection to one etcd member. This is the only module that constructs the client library. Calls are never
+ * retried: when a response is lost, the caller must read the store to learn the outcome (docs/protocol.md#9-storage).
  * @module
  */
 import { noop } from 'cockatiel';
 import { Etcd3, type IRangeRequest, type IRangeResponse, type ITxnRequest, type ITxnResponse } from 'etcd3';
 import { countsNestedWrites, type VersionedMember } from './etcd-version.ts';
 
-/** PEM files' contents; all three are needed. */
+/** The PEM texts needed for mutual TLS with etcd. */
 export interface EtcdCredentials {
-  /** Who may have signed the members' certificates. */
+  /** The CA certificates that verify the members' certificates. */
   readonly ca: string;
   readonly certificate: string;
   readonly key: string;
 }
 
-/** What a member says of itself. Shape: decimal integers as strings. */
+/** The status that a member reports. All values are decimal integers in strings. */
 export interface MemberStatus {
   readonly revision: string;
   readonly databaseBytes: string;
   readonly usedBytes: string;
 }
 
-/** A member; every call ends by its deadline, and answers are as the member gave them. Its version is that of its last status. */
+/**
+ * A client for one etcd member. Every call has a deadline, and responses are returned without validation. `version`
+ * comes from the most recent `status()` call.
+ */
 export interface EtcdMember extends VersionedMember {
   readonly endpoint: string;
   range(request: IRangeRequest): Promise<IRangeResponse>;
   transact(request: ITxnRequest): Promise<ITxnResponse>;
-  /** Forgets what was changed before a revision. @param o - `isPhysical`: wait until this member's database has free pages instead */
-  compact(revision: number, o?: { readonly isPhysical: boolean }): Promise<void>;
+  /**
+   * Discards the history before a revision.
+   * @param options - Set `isPhysical` to wait until this member has actually freed the pages in its database.
+   */
+  compact(revision: number, options?: { readonly isPhysical: boolean }): Promise<void>;
   status(): Promise<MemberStatus>;
-  /** Gives free pages back to the file system; the member answers nothing meanwhile. */
+  /** Returns free pages to the file system. The member serves no requests until this finishes. */
   defragment(): Promise<void>;
-  /** Alarms that are raised anywhere in the cluster. */
+  /** Lists the active alarms of the whole cluster. */
   alarms(): Promise<readonly { readonly memberID: string; readonly alarm: string }[]>;
   disarm(alarm: { readonly memberID: string; readonly alarm: string }): Promise<void>;
-  /** Connects anew for the next call; calls under way end on the connection that they began on. */
+  /** Uses a new connection with these credentials for later calls. Calls in flight finish on the old connection. */
   renew(credentials: EtcdCredentials): void;
   close(): void;
 }
 
 export interface MemberOptions {
   readonly endpoint: string;
-  /** Undefined: plain text, for a member on this machine's loopback in tests. */
+  /** Undefined disables TLS, which is only for tests against a member on loopback. */
   readonly credentials: EtcdCredentials | undefined;
-  /** Time for one call. */
+  /** The timeout for each call. */
   readonly timeoutMilliseconds: number;
 }
 
-/** Longest answer that is taken in, bytes: a page of many small records, or a few of the largest. */
+/** The largest response that the client accepts. It fits a page of many small records, or a few of the largest. */
 export const answerLimitBytes = 16_777_216;
-/** A member walks or rewrites its whole file meanwhile: some seconds for each GiB. */
-const wholeFileMilliseconds = 600_000;
+/** The timeout for calls that scan or rewrite a member's whole database file, which takes a few seconds per GiB. */
+const wholeFileTimeoutMilliseconds = 600_000;
 
 const channelOptions = {
-  // etcd answers pings more often than every 5 s, or without a call, by closing the connection.
+  // etcd closes the connection if it is pinged more often than every 5 s, or while no call is in flight.
   'grpc.keepalive_time_ms': 10_000,
   'grpc.keepalive_timeout_ms': 3000,
   'grpc.keepalive_permit_without_calls': 0,
   'grpc.enable_retries': 0,
-  // Statistics of each call, which nobody reads.
+  // Channelz collects statistics for every call, and nothing reads them.
   'grpc.enable_channelz': 0,
   'grpc.initial_reconnect_backoff_ms': 100,
   'grpc.max_reconnect_backoff_ms': 2000,
   'grpc.max_receive_message_length': answerLimitBytes,
-  // What the environment or the DNS says must not decide where records go.
+  // Neither DNS service configuration nor proxy environment variables may redirect the records.
   'grpc.service_config_disable_resolution': 1,
   'grpc.enable_http_proxy': 0,
 } as const;
 
-/** One connection, kept until nothing is under way on it. */
+/** A connection to a member. After it is replaced, it stays open until its calls have finished. */
 interface Connection {
   readonly client: Etcd3;
-  underWay: number;
-  isOld: boolean;
+  callsInFlight: number;
+  isReplaced: boolean;
 }
 
-/** The library's own client of a member; it connects with the first call. */
+/** Creates the library's client for one member. It connects on the first call. */
 export function createClient(endpoint: string, credentials: EtcdCredentials | undefined): Etcd3 {
   return new Etcd3({
     hosts: endpoint,
-    // By default three attempts of everything, transactions included, and a circuit breaker that turns one fault into 5 s of them.
+    // Disable the library's defaults. It would try every call three times, including transactions, and its circuit
+    // breaker would turn one failure into 5 s of failures.
     faultHandling: { global: noop, host: () => noop },
     grpcOptions: channelOptions,
     ...(credentials === undefined
@@ -96,22 +103,22 @@ export function createClient(endpoint: string, credentials: EtcdCredentials | un
 }
 
 function connect(endpoint: string, credentials: EtcdCredentials | undefined): Connection {
-  return { client: createClient(endpoint, credentials), underWay: 0, isOld: false };
+  return { client: createClient(endpoint, credentials), callsInFlight: 0, isReplaced: false };
 }
 
-/** Makes the client of one member; it connects with the first call. */
+/** Creates the client for one member. It connects on the first call. */
 export function connectMember({ endpoint, credentials, timeoutMilliseconds }: MemberOptions): EtcdMember {
   let current = connect(endpoint, credentials);
   let version: string | undefined;
   let counts: boolean | undefined;
   const call = async <T>(ask: (client: Etcd3) => Promise<T>): Promise<T> => {
     const used = current;
-    used.underWay += 1;
+    used.callsInFlight += 1;
     try {
       return await ask(used.client);
     } finally {
-      used.underWay -= 1;
-      if (used.isOld && used.underWay === 0) used.client.close();
+      used.callsInFlight -= 1;
+      if (used.isReplaced && used.callsInFlight === 0) used.client.close();
     }
   };
   const within = (milliseconds = timeoutMilliseconds) => ({ deadline: Date.now() + milliseconds });
@@ -126,7 +133,7 @@ export function connectMember({ endpoint, credentials, timeoutMilliseconds }: Me
     range: (request) => call(({ kv }) => kv.range(request, within())),
     transact: (request) => call(({ kv }) => kv.txn(request, within())),
     async compact(revision, { isPhysical } = { isPhysical: false }) {
-      const deadline = within(isPhysical ? wholeFileMilliseconds : undefined);
+      const deadline = within(isPhysical ? wholeFileTimeoutMilliseconds : undefined);
       await call(({ kv }) => kv.compact({ revision, physical: isPhysical }, deadline));
     },
     async status() {
@@ -137,7 +144,7 @@ export function connectMember({ endpoint, credentials, timeoutMilliseconds }: Me
       return { revision: header.revision, databaseBytes: dbSize, usedBytes: dbSizeInUse };
     },
     async defragment() {
-      await call(({ maintenance }) => maintenance.defragment(within(wholeFileMilliseconds)));
+      await call(({ maintenance }) => maintenance.defragment(within(wholeFileTimeoutMilliseconds)));
     },
     async alarms() {
       return (await call(({ maintenance }) => maintenance.alarm({ action: 'Get' }, within()))).alarms;
@@ -149,8 +156,8 @@ export function connectMember({ endpoint, credentials, timeoutMilliseconds }: Me
     renew(renewed) {
       const old = current;
       current = connect(endpoint, renewed);
-      old.isOld = true;
-      if (old.underWay === 0) old.client.close();
+      old.isReplaced = true;
+      if (old.callsInFlight === 0) old.client.close();
     },
     close: () => current.client.close(),
   };

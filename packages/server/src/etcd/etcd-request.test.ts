@@ -16,11 +16,11 @@ describe('boundaryAfter()', () => {
     { start: 'p/ab/cd', depth: 2, is: 'p/ac' },
     { start: 'p/a~b', depth: 2, is: 'p/b' },
     { start: 'p/!', depth: 1, is: 'p/-' },
-  ])('of $start at depth $depth is $is', ({ start, depth, is }) => {
+  ])('returns $is for $start at depth $depth', ({ start, depth, is }) => {
     expect(boundaryAfter(start, 'p/', depth)).toBe(is);
   });
 
-  test('lies behind the key and below the prefix, whatever the key, and windows visit every key once', () => {
+  test('returns increasing boundaries within the prefix, so that the windows cover every key once', () => {
     const name = fc.string({ unit: fc.constantFrom('!', '-', '0', '9', 'A', '_', 'z', '~', '/'), maxLength: 5 });
     fc.assert(
       fc.property(fc.uniqueArray(name, { maxLength: 20 }), fc.integer({ min: 0, max: 2 }), (names, depth) => {
@@ -44,7 +44,7 @@ describe('boundaryAfter()', () => {
 });
 
 describe('WindowDepths', () => {
-  test('cuts a crowded prefix finer, and a sparse one coarser', () => {
+  test('increases the depth for a crowded prefix and decreases it for a sparse one', () => {
     const depths = new WindowDepths();
     const seen = [4096, 4097, 1_000_000, 4096, 64, 63, 1, 1].map((count) => {
       depths.learn('p/', count, true);
@@ -53,14 +53,14 @@ describe('WindowDepths', () => {
     expect(seen).toEqual([0, 1, 2, 2, 2, 1, 0, 0]);
   });
 
-  test('learns nothing from the rest of a window', () => {
+  test('does not decrease the depth after a partly read window', () => {
     const depths = new WindowDepths();
     depths.learn('p/', 5000, true);
     depths.learn('p/', 1, false);
     expect(depths.of('p/')).toBe(1);
   });
 
-  test('remembers a bounded number of prefixes', () => {
+  test('caches the depths of at most 64 prefixes', () => {
     const depths = new WindowDepths();
     for (let index = 0; index < 100; index += 1) depths.learn(`p${index}/`, 5000, true);
     const known = Array.from({ length: 100 }, (_, index) => depths.of(`p${index}/`)).filter((depth) => depth > 0);

@@ -1,53 +1,64 @@
-/** Writes ranges and transactions as etcd wants them. etcd runs operations in order, so gets go first: none may see a write of its own transaction. @module */
+/**
+ * Converts range requests and transactions to etcd's wire format. etcd runs operations in order, so gets are sent
+ * first: a get must not see a write from its own transaction.
+ * @module
+ */
 import type { Compare, Operation, Transaction } from '@letterlock/core';
 import type { ICompare, IRangeRequest, IRequestOp, ITxnRequest } from 'etcd3';
 
-/** Part of a prefix: from a key, or the key after one, to a boundary. */
+/** A slice of the keys under a prefix. Large prefixes are read one window at a time. */
 export interface Window {
   readonly from: string;
-  /** Whether `from` itself is left out. */
+  /** Whether `from` itself is excluded. */
   readonly isAfter: boolean;
-  /** First key that is left out; undefined: all that begin with the prefix. */
+  /** The exclusive upper bound, or undefined to read to the end of the prefix. */
   readonly to: string | undefined;
 }
 
-/** @param place - put before every key */
-export function windowRequestOf(
+/**
+ * Builds the etcd range request for one window.
+ * @param keyPrefix - The installation's prefix, which is prepended to every key.
+ */
+export function encodeWindowRequest(
   { from, isAfter, to }: Window,
   prefix: string,
-  place: string,
+  keyPrefix: string,
   limit: number,
 ): IRangeRequest {
   return {
-    // The shortest key above another is that one with a zero byte behind it.
-    key: bytesOf(isAfter ? `${place}${from}\0` : place + from),
-    range_end: to === undefined ? endOf(place + prefix) : bytesOf(place + to),
+    // Appending a zero byte gives the smallest key that sorts after the given one.
+    key: encodeKey(isAfter ? `${keyPrefix}${from}\0` : keyPrefix + from),
+    range_end: to === undefined ? prefixEnd(keyPrefix + prefix) : encodeKey(keyPrefix + to),
     limit,
   };
 }
 
-/** A transaction as it is sent, and its operations in that order. */
+/** A transaction in wire format, with its operations in the order in which they are sent. */
 export interface SentTransaction {
   readonly request: ITxnRequest;
   readonly then: readonly Operation[];
   readonly otherwise: readonly Operation[];
-  /** Nobody asked for what these operations read. */
+  /** Whether the caller asked only for comparisons. If so, discard the entries that the added get returns. */
   readonly isOnlyCompared: boolean;
 }
 
-/** @param place - put before every key */
-export function sentTransactionOf(transaction: Transaction, place: string): SentTransaction {
+/**
+ * Converts a transaction to etcd's wire format.
+ * @param keyPrefix - The installation's prefix, which is prepended to every key.
+ */
+export function encodeTransaction(transaction: Transaction, keyPrefix: string): SentTransaction {
   const isOnlyCompared = transaction.then.length === 0 && (transaction.otherwise ?? []).length === 0;
-  // A transaction without operations is answered by one member alone, from what it knew last; one that reads asks the others.
+  // A member answers a transaction without operations from its local state, which may be stale. Adding a get forces it
+  // to consult the cluster.
   const reading = isOnlyCompared ? transaction.compare.slice(0, 1).map(({ key }) => ({ do: 'get', key }) as const) : [];
   const then = isOnlyCompared ? reading : getsFirst(transaction.then);
   const otherwise = isOnlyCompared ? reading : getsFirst(transaction.otherwise ?? []);
   return {
     isOnlyCompared,
     request: {
-      compare: transaction.compare.map((compare) => compareOf(compare, place)),
-      success: then.map((operation) => operationOf(operation, place)),
-      failure: otherwise.map((operation) => operationOf(operation, place)),
+      compare: transaction.compare.map((compare) => encodeCompare(compare, keyPrefix)),
+      success: then.map((operation) => encodeOperation(operation, keyPrefix)),
+      failure: otherwise.map((operation) => encodeOperation(operation, keyPrefix)),
     },
     then,
     otherwise,
@@ -67,38 +78,44 @@ const targets = {
 } as const satisfies Record<Compare['field'], (revision: number) => ICompare>;
 const results = { '=': 'Equal', '>': 'Greater' } as const satisfies Record<Compare['is'], ICompare['result']>;
 
-function compareOf({ key, field, is, revision }: Compare, place: string): ICompare {
-  return { key: bytesOf(place + key), result: results[is], ...targets[field](revision) };
+function encodeCompare({ key, field, is, revision }: Compare, keyPrefix: string): ICompare {
+  return { key: encodeKey(keyPrefix + key), result: results[is], ...targets[field](revision) };
 }
 
-function operationOf(operation: Operation, place: string): IRequestOp {
-  const key = bytesOf(place + operation.key);
+function encodeOperation(operation: Operation, keyPrefix: string): IRequestOp {
+  const key = encodeKey(keyPrefix + operation.key);
   if (operation.do === 'get') return { request_range: { key } };
   if (operation.do === 'delete') return { request_delete_range: { key } };
-  // A copy: the call is sent after this one has returned.
+  // Copy the value, because the request is sent later and the caller may have changed its buffer by then.
   return { request_put: { key, value: Buffer.from(operation.value) } };
 }
 
-/** The first key behind all that begin with a prefix. A prefix is printable ASCII, so that its last byte can be counted up. */
-function endOf(prefix: string): Buffer {
-  const end = bytesOf(prefix);
+/**
+ * Returns the first key after all keys with this prefix. Prefixes are printable ASCII, so incrementing the last byte
+ * cannot overflow.
+ */
+function prefixEnd(prefix: string): Buffer {
+  const end = encodeKey(prefix);
   end.writeUInt8(end.readUInt8(end.length - 1) + 1, end.length - 1);
   return end;
 }
 
-function bytesOf(key: string): Buffer {
+function encodeKey(key: string): Buffer {
   return Buffer.from(key, 'latin1');
 }
 
 /**
- * Characters of hashed names, in the order of their bytes: a window ends before one of them. etcd counts every key up to the end of a range, however few are
- * asked for, so that a page of a million keys would cost half a second of its time.
+ * The characters that occur in hashed key names, in byte order. Every window ends at one of them. Windows are needed
+ * because etcd counts every key up to the end of a range regardless of the limit, so each page of a range with a
+ * million keys would cost it half a second.
  */
 const boundaries: readonly string[] = Array.from('-0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZ_abcdefghijklmnopqrstuvwxyz');
 
 /**
- * The next boundary after a key, at a depth below the prefix: 64 windows for each character.
- * @param start - a key that begins with the prefix, or the prefix. @returns undefined: the window is the rest of the prefix
+ * Returns the first window boundary after a key.
+ * @param start - The prefix itself, or a key that starts with it.
+ * @param depth - How many characters after the prefix define a window. Each one multiplies the windows by 64.
+ * @returns The boundary, or undefined if the window extends to the end of the prefix.
  */
 export function boundaryAfter(start: string, prefix: string, depth: number): string | undefined {
   const name = start.slice(prefix.length, prefix.length + depth).padEnd(depth, boundaries[0]);
@@ -109,14 +126,17 @@ export function boundaryAfter(start: string, prefix: string, depth: number): str
   return undefined;
 }
 
-/** Keys of a window from which on the next are cut finer, and from which down they are cut coarser. */
+/**
+ * Later windows get narrower after one with more than `crowdedKeys` keys, and wider after one with fewer than
+ * `sparseKeys`.
+ */
 const crowdedKeys = 4096;
 const sparseKeys = 64;
-const deepest = 8;
-/** Prefixes that are remembered: the crowded ones are few. */
-const rememberedPrefixes = 64;
+const maxDepth = 8;
+/** The maximum number of prefixes whose depth is cached. Only a few prefixes have many keys. */
+const maxCachedPrefixes = 64;
 
-/** How deep each prefix is cut, learned from what was found in its windows. */
+/** Tracks the window depth for each prefix, and adapts it to the number of keys that earlier windows contained. */
 export class WindowDepths {
   readonly #depths = new Map<string, number>();
 
@@ -124,17 +144,21 @@ export class WindowDepths {
     return this.#depths.get(prefix) ?? 0;
   }
 
-  /** @param count - keys from where the window was read. @param isWhole - that was where it begins */
+  /**
+   * Adjusts the depth of a prefix after one of its windows was read.
+   * @param count - The number of keys from the start of the read to the end of the window.
+   * @param isWhole - Whether the read started at the beginning of the window.
+   */
   learn(prefix: string, count: number, isWhole: boolean): void {
     const depth = this.of(prefix);
     let next = depth;
-    if (count > crowdedKeys) next = Math.min(deepest, depth + 1);
-    // What is left of a window that was read in part tells nothing about the next.
+    if (count > crowdedKeys) next = Math.min(maxDepth, depth + 1);
+    // A low count from a partly read window says nothing about the size of the next one.
     if (isWhole && count < sparseKeys) next = Math.max(0, depth - 1);
     this.#depths.delete(prefix);
     if (next === 0) return;
     this.#depths.set(prefix, next);
     const [oldest] = this.#depths.keys();
-    if (this.#depths.size > rememberedPrefixes && oldest !== undefined) this.#depths.delete(oldest);
+    if (this.#depths.size > maxCachedPrefixes && oldest !== undefined) this.#depths.delete(oldest);
   }
 }

@@ -1,4 +1,7 @@
-/** An etcd of others: its user for the service has a role for one prefix and nothing else. @module */
+/**
+ * Tests an external etcd in which the service's user has access to only one prefix.
+ * @module
+ */
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { FixedClock } from '@letterlock/core/testing';
 import { Range } from 'etcd3';
@@ -15,7 +18,7 @@ beforeAll(async () => {
   server = await EtcdServer.start({ clients: 2 });
   const client = createClient(server.endpoint, server.credentials);
   const { auth } = client;
-  // Passwords that nobody uses: the certificates name the users.
+  // The passwords are never used, because the client certificates identify the users.
   for (const name of ['root', 'client-0', 'client-1']) await auth.userAdd({ name, password: 'unused' });
   await auth.roleAdd({ name: 'letterlock' });
   await client.role('letterlock').grant({ permission: 'Readwrite', range: Range.prefix(prefix) });
@@ -33,7 +36,7 @@ afterAll(() => server.close());
 const open = (place: string): EtcdStore =>
   new EtcdStore({ endpoints: [server.endpoint], credentials: server.allCredentials[1], prefix: place });
 
-test('records are kept and listed, and maintenance is left to others', async () => {
+test('stores and lists records, and reports that maintenance is denied', async () => {
   const store = open(prefix);
   const clock = new FixedClock();
   const { members, choice } = store;
@@ -41,16 +44,16 @@ test('records are kept and listed, and maintenance is left to others', async () 
   const put = { do: 'put', key: 'sys/a', value: Buffer.from('1') } as const;
   await store.transact({ compare: [{ key: 'sys/a', field: 'create', is: '=', revision: 0 }], then: [put] });
   expect((await store.range({ prefix: 'sys/', limit: 10 })).entries).toHaveLength(1);
-  expect(await maintenance.run()).toMatchObject({ failed: [], isLeftToOthers: false });
+  expect(await maintenance.run()).toMatchObject({ failed: [], isNewlyDenied: false });
   clock.advance(300);
   const report = await maintenance.run();
-  expect(report).toMatchObject({ failed: [], compactedTo: undefined, isLeftToOthers: true });
-  // How full it is, is told to everybody who may log in.
+  expect(report).toMatchObject({ failed: [], compactedTo: undefined, isNewlyDenied: true });
+  // Every authenticated user may read the database size.
   expect(report.databaseBytes).toBeGreaterThan(0);
   store.close();
 });
 
-test('another prefix is denied', async () => {
+test('fails with store_denied under a different prefix', async () => {
   const store = open('letterlock/');
   await expect(store.range({ key: 'sys/a' })).rejects.toMatchObject({ reason: 'store_denied' });
   store.close();

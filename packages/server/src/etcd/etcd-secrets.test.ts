@@ -1,11 +1,14 @@
-/** Secrets on a real etcd: what they promise on the store in memory, they keep here. @module */
+/**
+ * Checks that secrets have the same guarantees on a real etcd as on the in-memory store.
+ * @module
+ */
 import { afterAll, beforeAll, beforeEach, describe, expect, jest, test } from '@jest/globals';
 import { reader, secretEnvelopePath, secretPath as path, SecretsWorld, writer } from '@letterlock/core/testing';
 import { connectMember, type EtcdMember } from './etcd-member.ts';
 import { EtcdStore } from './etcd-store.ts';
 import { buildMilliseconds, EtcdServer } from './testing/etcd-server.ts';
 
-// Every write reaches a disk that others use too.
+// Writes can be slow, because other tests share the disk.
 jest.setTimeout(180_000);
 
 const writers = 20;
@@ -42,14 +45,14 @@ afterAll(() => {
   for (const store of opened) store.close();
 });
 
-/** Keys and values below the prefix as etcd has them now. */
+/** Reads the current raw keys and values under the prefix from etcd. */
 async function rawEntries(): Promise<readonly { readonly key: string; readonly value: Buffer }[]> {
   const { kvs } = await raw.range({ key: Buffer.from(prefix), range_end: Buffer.from(`${prefix.slice(0, -1)}0`) });
   return kvs.map(({ key, value }) => ({ key: key.toString('latin1'), value }));
 }
 
 describe('secrets on a cluster', () => {
-  test(`of ${writers} writers of one version, at three replicas, exactly one wins`, async () => {
+  test(`accept exactly one of ${writers} concurrent writes of the same version on three replicas`, async () => {
     const replicas = stores.map((store, index) => world.replica(`REPLICA${index}AAA`, store));
     const made = await Promise.all(
       Array.from({ length: writers }, (_, index) => world.make(1, { content: `content of ${index}` })),
@@ -62,10 +65,10 @@ describe('secrets on a cluster', () => {
     expect(won).toHaveLength(1);
     for (const reason of lost) expect(reason).toMatchObject({ code: 'conflict', members: { ver: 1 } });
     expect(await world.contentOf()).toBe(`content of ${won[0]!}`);
-    process.stdout.write(`etcd: ${writers} writers of one version, ${won.length} won, ${lost.length} told of it\n`);
+    process.stdout.write(`etcd: ${writers} writers of one version, ${won.length} won, ${lost.length} got a conflict\n`);
   });
 
-  test('are read at a version, and at the latest, at every replica', async () => {
+  test('can be read by version on every replica, and default to the latest version', async () => {
     await world.writeAll([1, 2, 5]);
     expect([await world.contentOf({ ver: 1 }), await world.contentOf({ ver: 2 }), await world.contentOf()]).toEqual([
       'content 1',
@@ -81,8 +84,8 @@ describe('secrets on a cluster', () => {
     expect(items.map(({ ver }) => ver).toSorted((one, other) => one - other)).toEqual([1, 2, 5]);
   });
 
-  test('that are destroyed leave no envelope and no key slot in etcd at the current revision', async () => {
-    // In clear, so that the search finds what is there.
+  test("leave no envelope or key slot in etcd's current revision when they are destroyed", async () => {
+    // Disable encryption at rest, so that searching the raw values can find the slots.
     world.barrier.seal = (_path, plaintext) => plaintext;
     world.barrier.open = (_path, record) => record;
     const versions = [await world.make(1), await world.make(2)];
@@ -101,7 +104,7 @@ describe('secrets on a cluster', () => {
     expect(await found()).toEqual({ hasEnvelope: false, slots: [false, true] });
   });
 
-  test('that have expired lose their envelope to the sweeper, page by page', async () => {
+  test('have their envelopes deleted by a paged sweep after they expire', async () => {
     const exp = world.clock.nowSeconds() + 60;
     for (let ver = 1; ver <= 5; ver += 1) await world.write(await world.make(ver, { exp }));
     world.clock.advance(60);

@@ -6,7 +6,7 @@ import { answerLimitBytes } from './etcd-member.ts';
 import { EtcdStore } from './etcd-store.ts';
 import { buildMilliseconds, createCertificate, EtcdServer } from './testing/etcd-server.ts';
 
-// Every write reaches a disk that others use too.
+// Writes can be slow, because other tests share the disk.
 jest.setTimeout(180_000);
 
 let server: EtcdServer;
@@ -39,22 +39,25 @@ function another(change: Partial<ConstructorParameters<typeof EtcdStore>[0]>): E
 
 describe('EtcdStore', () => {
   test.each([
-    { name: 'no endpoint', change: { endpoints: [] } },
-    { name: 'plain text beside a certificate', change: { endpoints: ['http://localhost:2379'] } },
-    { name: 'plain text beyond this machine', change: { endpoints: ['http://etcd:2379'], credentials: undefined } },
+    { name: 'an empty list of endpoints', change: { endpoints: [] } },
+    { name: 'an http endpoint with credentials', change: { endpoints: ['http://localhost:2379'] } },
     {
-      name: 'plain text at a name that begins like this machine',
+      name: 'an http endpoint that is not on loopback',
+      change: { endpoints: ['http://etcd:2379'], credentials: undefined },
+    },
+    {
+      name: 'an http endpoint whose host only starts with localhost',
       change: { endpoints: ['http://localhost.example:2379'], credentials: undefined },
     },
-    { name: 'TLS without a certificate', change: { credentials: undefined } },
+    { name: 'an https endpoint without credentials', change: { credentials: undefined } },
     { name: 'an endpoint without a port', change: { endpoints: ['https://localhost'] } },
-    { name: 'a prefix without its end', change: { prefix: 'letterlock' } },
-    { name: 'no prefix', change: { prefix: '' } },
-  ])('refuses $name', ({ change }) => {
+    { name: 'a prefix without a trailing slash', change: { prefix: 'letterlock' } },
+    { name: 'an empty prefix', change: { prefix: '' } },
+  ])('rejects $name', ({ change }) => {
     expect(() => another(change)).toThrow(TypeError);
   });
 
-  test('installations under two prefixes do not see each other', async () => {
+  test('isolates installations with different prefixes', async () => {
     using other = disposable(another({ prefix: 'another/' }));
     await put('shared', Buffer.from('1'));
     expect((await other.store.range({ key: 'shared' })).entries).toEqual([]);
@@ -65,14 +68,14 @@ describe('EtcdStore', () => {
 
   test.each([
     {
-      name: 'a client certificate that etcd does not know',
+      name: 'a client certificate that etcd does not trust',
       change: () => ({ ...server.credentials!, ...createCertificate() }),
     },
     {
-      name: 'a member that somebody else vouches for',
+      name: "a CA that did not sign the member's certificate",
       change: () => ({ ...server.credentials!, ca: createCertificate(['localhost']).certificate }),
     },
-  ])('gets no answer with $name', async ({ change }) => {
+  ])('fails with store_untrusted for $name', async ({ change }) => {
     using stranger = disposable(another({ credentials: change() }));
     const write = stranger.store.transact({
       compare: [],
@@ -82,20 +85,20 @@ describe('EtcdStore', () => {
     expect((await store.range({ key: 'stranger' })).entries).toEqual([]);
   });
 
-  test('gives up a call when its signal is aborted under way', async () => {
+  test('rejects a call in flight when its signal is aborted', async () => {
     const controller = new AbortController();
     const call = store.range({ key: 'a' }, { signal: controller.signal });
     controller.abort();
     await expect(call).rejects.toMatchObject({ code: 'unavailable', reason: 'store_call_aborted' });
   });
 
-  test('refuses what is larger than etcd takes, and stores the largest that is promised', async () => {
+  test("rejects a value above etcd's request limit, and stores one of the largest supported size", async () => {
     await expect(put('large', Buffer.alloc(1_600_000))).rejects.toMatchObject({ reason: 'store_request_too_large' });
     await put('large', Buffer.alloc(1_400_000));
     expect((await store.range({ key: 'large' })).entries[0]?.value).toHaveLength(1_400_000);
   });
 
-  test('3.11.8 pages through values that together are larger than an answer may be', async () => {
+  test('pages through values whose total size exceeds the response limit', async () => {
     const bytes = 1_200_000;
     for (let index = 0; index < 20; index += 1)
       await put(`huge/${String(index).padStart(2, '0')}`, Buffer.alloc(bytes, index));
@@ -114,7 +117,7 @@ describe('EtcdStore', () => {
     expect(sizes.length).toBeGreaterThan(1);
   });
 
-  test('3.11.8 pages through 20,000 keys below its prefix, and counts them all once only', async () => {
+  test('pages through 20,000 keys and makes etcd count all of them only once', async () => {
     const names = Array.from({ length: 20_000 }, () => randomIdentifier());
     for (let first = 0; first < names.length; first += 125) {
       const then = names.slice(first, first + 125).map((name) => {
@@ -138,7 +141,7 @@ describe('EtcdStore', () => {
     expect(counts.filter((count) => count > 4096)).toEqual([20_000]);
   });
 
-  test('3.11.10 goes on with a paged read whose revision was forgotten meanwhile', async () => {
+  test('continues a paged read after its first revision was compacted', async () => {
     for (const key of ['page/1', 'page/2', 'page/3']) await put(key, Buffer.from('1'));
     const first = await store.range({ prefix: 'page/', limit: 1 });
     await put('page/2', Buffer.from('2'));
@@ -148,7 +151,7 @@ describe('EtcdStore', () => {
     expect(entries.map(({ value }) => Buffer.from(value).toString())).toEqual(['2', '3']);
   });
 
-  test('ends its calls when it is closed', async () => {
+  test('fails with unavailable after close()', async () => {
     const closed = another({});
     await closed.range({ key: 'a' });
     closed.close();
@@ -157,7 +160,7 @@ describe('EtcdStore', () => {
   });
 });
 
-/** How many keys etcd went through for each range. */
+/** Records how many keys etcd counted for each range request. */
 function watchCounts(): readonly number[] {
   const counts: number[] = [];
   const member = store.members[0]!;

@@ -1,4 +1,7 @@
-/** The durable store: the store port on an etcd cluster. @module */
+/**
+ * The durable store, which implements the `Store` interface on an etcd cluster.
+ * @module
+ */
 import { randomInt } from 'node:crypto';
 import {
   checkRange,
@@ -13,53 +16,61 @@ import {
 } from '@letterlock/core';
 import { isProblemError, ProblemError } from '@letterlock/protocol';
 import { readRange, readTransaction, type ReadPage } from './etcd-answer.ts';
-import { failureOf, MemberChoice } from './member-choice.ts';
+import { classifyFailure, MemberChoice } from './member-choice.ts';
 import { connectMember, type EtcdCredentials, type EtcdMember } from './etcd-member.ts';
-import { boundaryAfter, sentTransactionOf, WindowDepths, windowRequestOf, type Window } from './etcd-request.ts';
+import { boundaryAfter, encodeTransaction, WindowDepths, encodeWindowRequest, type Window } from './etcd-request.ts';
 import { mayNestWrites } from './etcd-version.ts';
-import { companyOf, TransactionBatches } from './transaction-batches.ts';
+import { classifyForBatching, TransactionBatches } from './transaction-batches.ts';
 
 export interface EtcdStoreOptions {
-  /** `https://host:port` of each member; `http://` only on loopback and without credentials. */
+  /** The `https://host:port` URL of each member. `http://` is allowed only on loopback and without credentials. */
   readonly endpoints: readonly string[];
-  /** Undefined: plain text, which only tests use. */
+  /** Undefined disables TLS, which only tests do. */
   readonly credentials: EtcdCredentials | undefined;
-  /** Begins every key of the installation. Shape: printable ASCII, at most 128 characters, ends in `/`. */
+  /** The prefix of all of the installation's keys: at most 128 printable ASCII characters, ending in `/`. */
   readonly prefix: string;
-  /** Time for one call. Default 2,000: longer than a change of leader that goes well, shorter than a client's patience. */
+  /**
+   * The timeout for each call. The default of 2 s is longer than a normal leader election and shorter than the timeout
+   * of the service's clients.
+   */
   readonly timeoutMilliseconds?: number;
-  /** Index of the member that is asked first. Default: any. */
+  /** The index of the member to use first. Defaults to a random member. */
   readonly firstMember?: number;
 }
 
 const defaultTimeoutMilliseconds = 2000;
-/** A page whose values are longer than an answer may be is asked for again with this fraction of its entries. */
-const smallerPage = 8;
+/** When a page exceeds the response size limit, it is requested again with its limit divided by this number. */
+const pageShrinkFactor = 8;
 const prefixForm = /^[\x21-\x7e]{0,127}\/$/;
 const loopbackForm = /^http:\/\/(?:localhost|127(?:\.\d{1,3}){3}):\d{1,5}$/;
 const secureForm = /^https:\/\/[A-Za-z0-9.[\]:-]+:\d{1,5}$/;
 
-/** Below the prefix: the records of the store port, apart from what maintenance keeps. */
+/** The sub-prefix for the service's records, which separates them from the records of `EtcdMaintenance`. */
 const recordsFolder = 'r/';
 
 export class EtcdStore implements Store {
   readonly members: readonly EtcdMember[];
   readonly choice: MemberChoice;
-  readonly #place: string;
+  readonly #keyPrefix: string;
   readonly #depths = new WindowDepths();
-  #isAsked = false;
+  #hasRequestedVersions = false;
   readonly #batches = { writes: this.#newBatches(), reads: this.#newBatches() };
 
-  /** Connects with the first call. @throws TypeError for endpoints or a prefix of another shape */
+  /**
+   * Creates the store. It connects on the first call.
+   * @throws TypeError if an endpoint or the prefix is malformed.
+   */
   constructor(options: EtcdStoreOptions) {
     const { endpoints, credentials, prefix, timeoutMilliseconds = defaultTimeoutMilliseconds } = options;
     const form = credentials === undefined ? loopbackForm : secureForm;
     if (endpoints.length === 0 || !endpoints.every((endpoint) => form.test(endpoint))) {
-      throw new TypeError('Cannot use etcd: an endpoint is not https://host:port, or http:// on loopback for tests');
+      throw new TypeError(
+        'Cannot use etcd: each endpoint must be https://host:port (or http:// on loopback, for tests)',
+      );
     }
     if (!prefixForm.test(prefix))
-      throw new TypeError('Cannot use etcd: the prefix is not printable ASCII that ends in /');
-    this.#place = prefix + recordsFolder;
+      throw new TypeError('Cannot use etcd: the prefix must be at most 128 printable ASCII characters and end in /');
+    this.#keyPrefix = prefix + recordsFolder;
     this.members = endpoints.map((endpoint) => connectMember({ endpoint, credentials, timeoutMilliseconds }));
     this.choice = new MemberChoice(endpoints.length, options.firstMember ?? randomInt(endpoints.length));
   }
@@ -73,7 +84,7 @@ export class EtcdStore implements Store {
     }
     const { prefix, limit, after } = request;
     const isInside = after !== undefined && after >= prefix;
-    // Behind the prefix there is nothing to go on with; etcd says so too, and at which revision.
+    // If `after` sorts past the whole prefix, the range is empty. etcd is still asked, to get the current revision.
     let from: Pick<Window, 'from' | 'isAfter'> = isInside
       ? { from: after, isAfter: true }
       : { from: prefix, isAfter: false };
@@ -81,9 +92,9 @@ export class EtcdStore implements Store {
     for (;;) {
       const isBelow = from.from.startsWith(prefix);
       const to = isBelow ? boundaryAfter(from.from, prefix, this.#depths.of(prefix)) : undefined;
-      // One more than is asked for tells whether there is more, across windows too.
+      // Request one extra entry to learn whether there are more, even if the next one is in another window.
       const last = entries.at(-1)?.key ?? after;
-      const page = await this.#page({ ...from, to }, { prefix, last, wanted: limit + 1 - entries.length }, options);
+      const page = await this.#readPage({ ...from, to }, { prefix, last, wanted: limit + 1 - entries.length }, options);
       entries.push(...page.entries);
       const isFull = entries.length > limit;
       if (isFull || page.hasMore || to === undefined) {
@@ -95,36 +106,37 @@ export class EtcdStore implements Store {
 
   async transact(transaction: Transaction, options: CallOptions = {}): Promise<TransactionResponse> {
     checkTransaction(transaction);
-    const sent = sentTransactionOf(transaction, this.#place);
-    if (options.signal?.aborted === true) throw abortedBy(options.signal);
-    const company = companyOf(transaction);
-    const answer =
-      company === 'nothing' || (company === 'writes' && !mayNestWrites(this.members))
+    const sent = encodeTransaction(transaction, this.#keyPrefix);
+    if (options.signal?.aborted === true) throw createAbortError(options.signal);
+    const batchKind = classifyForBatching(transaction);
+    const result =
+      batchKind === 'alone' || (batchKind === 'writes' && !mayNestWrites(this.members))
         ? await this.#call((member) => member.transact(sent.request), options)
-        : await untilAborted(this.#batches[company].add(transaction, sent.request), options.signal);
-    this.#askVersions();
-    const response = readTransaction(answer, sent, this.#place);
+        : await untilAborted(this.#batches[batchKind].add(transaction, sent.request), options.signal);
+    this.#requestVersions();
+    const response = readTransaction(result, sent, this.#keyPrefix);
     return sent.isOnlyCompared ? { ...response, entries: [] } : response;
   }
 
-  /** Connects to every member anew. */
+  /** Reconnects to every member with new credentials. */
   renew(credentials: EtcdCredentials): void {
     for (const member of this.members) member.renew(credentials);
   }
 
-  /** Ends all connections; calls under way fail. */
+  /** Closes all connections. Calls in flight fail. */
   close(): void {
     for (const member of this.members) member.close();
   }
 
   /**
-   * Until the members have told their versions, each write goes alone: an older etcd would take batches beyond its quota until its disk is full.
-   * They are asked once one has answered, so that a failure to connect is that of the call which somebody waits for.
+   * Requests the members' versions, once. Writes are not batched until a version is known, because older etcd versions
+   * accept batches beyond their quota until the disk is full. This runs only after a successful call, so that a
+   * connection failure is reported to a caller that is waiting for the result.
    */
-  #askVersions(): void {
-    if (this.#isAsked) return;
-    this.#isAsked = true;
-    // Who does not answer is asked again by maintenance.
+  #requestVersions(): void {
+    if (this.#hasRequestedVersions) return;
+    this.#hasRequestedVersions = true;
+    // If a member does not respond now, the next maintenance run asks it again.
     const unknown = this.members.filter(({ version }) => version === undefined);
     void Promise.allSettled(unknown.map((member) => member.status()));
   }
@@ -133,53 +145,53 @@ export class EtcdStore implements Store {
     return new TransactionBatches((request) => this.#call((member) => member.transact(request), {}));
   }
 
-  /** One window, with fewer entries when so many would be longer than an answer may be. */
-  async #page(
+  /** Reads one page of a window, and lowers the limit until the response fits within the size limit. */
+  async #readPage(
     window: Window,
-    o: { readonly prefix: string; readonly last: string | undefined; readonly wanted: number },
+    query: { readonly prefix: string; readonly last: string | undefined; readonly wanted: number },
     options: CallOptions,
   ): Promise<ReadPage> {
-    const { prefix, last, wanted } = o;
-    for (let limit = wanted; ; limit = Math.ceil(limit / smallerPage)) {
+    const { prefix, last, wanted } = query;
+    for (let limit = wanted; ; limit = Math.ceil(limit / pageShrinkFactor)) {
       try {
-        const sent = windowRequestOf(window, prefix, this.#place, limit);
-        const answer = await this.#call((member) => member.range(sent), options);
-        const page = readRange(answer, { prefix, after: last }, this.#place, limit);
+        const sent = encodeWindowRequest(window, prefix, this.#keyPrefix, limit);
+        const result = await this.#call((member) => member.range(sent), options);
+        const page = readRange(result, { prefix, after: last }, this.#keyPrefix, limit);
         this.#depths.learn(prefix, page.count, !window.isAfter);
         return page;
       } catch (error) {
-        // Not a retry but another question, so that memory stays bounded whatever is stored.
+        // Ask for a smaller page instead of repeating the request. This bounds memory use whatever is stored.
         if (limit === 1 || !isProblemError(error) || error.reason !== 'store_answer_too_large') throw error;
       }
     }
   }
 
   async #call<T>(ask: (member: EtcdMember) => Promise<T>, { signal }: CallOptions): Promise<T> {
-    if (signal?.aborted === true) throw abortedBy(signal);
+    if (signal?.aborted === true) throw createAbortError(signal);
     const index = this.choice.current;
     try {
       return await untilAborted(ask(this.members[index]!), signal);
     } catch (error) {
       if (isProblemError(error)) throw error;
-      const { problem, isMembers } = failureOf(error);
-      if (isMembers) this.choice.failed(index);
+      const { problem, isMemberFault } = classifyFailure(error);
+      if (isMemberFault) this.choice.failed(index);
       throw problem;
     }
   }
 }
 
-function abortedBy(signal: AbortSignal): ProblemError {
+function createAbortError(signal: AbortSignal): ProblemError {
   return new ProblemError('unavailable', { reason: 'store_call_aborted', cause: signal.reason });
 }
 
-/** The library cannot cancel a call: it runs on to its deadline, but nobody waits for it. */
-async function untilAborted<T>(answer: Promise<T>, signal: AbortSignal | undefined): Promise<T> {
-  if (signal === undefined) return answer;
+/** Stops waiting when the signal aborts. The library cannot cancel a call, so it continues until its deadline. */
+async function untilAborted<T>(result: Promise<T>, signal: AbortSignal | undefined): Promise<T> {
+  if (signal === undefined) return result;
   const { promise, reject } = Promise.withResolvers<never>();
-  const stop = (): void => reject(abortedBy(signal));
+  const stop = (): void => reject(createAbortError(signal));
   signal.addEventListener('abort', stop, { once: true });
   try {
-    return await Promise.race([answer, promise]);
+    return await Promise.race([result, promise]);
   } finally {
     signal.removeEventListener('abort', stop);
   }

@@ -18,12 +18,12 @@ describe('countsNestedWrites()', () => {
     { version: '2.3.8', counts: false },
     { version: '', counts: false },
     { version: 'unknown', counts: false },
-  ])('of $version is $counts', ({ version, counts }) => {
+  ])('returns $counts for version $version', ({ version, counts }) => {
     expect(countsNestedWrites(version)).toBe(counts);
   });
 });
 
-describe('a cluster', () => {
+describe('mayNestWrites() and findOutdated()', () => {
   const [good, old, silent] = [
     { version: '3.6.16', countsNestedWrites: true },
     { version: '3.5.9', countsNestedWrites: false },
@@ -31,10 +31,30 @@ describe('a cluster', () => {
   ];
 
   test.each([
-    { name: 'that is up to date', members: [good, good, good], mayNest: true, outdated: undefined },
-    { name: 'that is being upgraded', members: [good, old, good], mayNest: false, outdated: '3.5.9' },
-    { name: 'with a member that is away', members: [good, good, silent], mayNest: true, outdated: undefined },
-    { name: 'that nobody has asked', members: [silent, silent], mayNest: false, outdated: undefined },
+    {
+      name: 'allow batching when all members are up to date',
+      members: [good, good, good],
+      mayNest: true,
+      outdated: undefined,
+    },
+    {
+      name: 'forbid batching and name the old version during an upgrade',
+      members: [good, old, good],
+      mayNest: false,
+      outdated: '3.5.9',
+    },
+    {
+      name: 'allow batching when one member has not reported its version',
+      members: [good, good, silent],
+      mayNest: true,
+      outdated: undefined,
+    },
+    {
+      name: 'forbid batching when no member has reported its version',
+      members: [silent, silent],
+      mayNest: false,
+      outdated: undefined,
+    },
   ])('$name', ({ members, mayNest, outdated }) => {
     expect([mayNestWrites(members), findOutdated(members)]).toEqual([mayNest, outdated]);
   });

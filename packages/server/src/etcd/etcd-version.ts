@@ -1,13 +1,20 @@
-/** What follows from the version of an etcd member. @module */
+/**
+ * Determines from the members' versions whether it is safe to batch writes.
+ * @module
+ */
 
 /**
- * Minor version of etcd 3 → the first patch that counts what a transaction inside another one writes against the quota.
- * Later minors always do, earlier ones never. @source etcd, CHANGELOG-3.5, -3.6 and -3.7, "costTxnReq ignores nested RequestTxn"
+ * For each minor version of etcd 3, the first patch release that counts the writes of nested transactions against the
+ * quota. Later minor versions always count them, and earlier ones never do.
+ * @source etcd, CHANGELOG-3.5, -3.6 and -3.7, "costTxnReq ignores nested RequestTxn"
  */
 const firstPatches: Readonly<Record<number, number>> = { 5: 33, 6: 14, 7: 1 };
 const lastMinor = 7;
 
-/** @param version - as Maintenance.Status says it, such as 3.6.16 */
+/**
+ * Returns whether an etcd version counts the writes of nested transactions against its quota.
+ * @param version - The version as Maintenance.Status reports it, such as 3.6.16.
+ */
 export function countsNestedWrites(version: string): boolean {
   const numbers = /^(\d+)\.(\d+)\.(\d+)(?:[-+]|$)/.exec(version);
   if (numbers === null) return false;
@@ -16,13 +23,16 @@ export function countsNestedWrites(version: string): boolean {
   return minor > lastMinor || patch >= (firstPatches[minor] ?? Number.POSITIVE_INFINITY);
 }
 
-/** What a member has said of itself; undefined before it has. */
+/** A member's version information. Both fields are undefined until the member has reported its status. */
 export interface VersionedMember {
   readonly version: string | undefined;
   readonly countsNestedWrites: boolean | undefined;
 }
 
-/** Whether all members that have told their version count such writes, and one has: while a cluster is upgraded, the oldest decides. */
+/**
+ * Returns whether writes may be batched as nested transactions. At least one member must have reported its version, and
+ * every reported version must count nested writes. During an upgrade, the oldest member therefore decides.
+ */
 export function mayNestWrites(members: readonly VersionedMember[]): boolean {
   let isKnown = false;
   for (const { countsNestedWrites: counts } of members) {
@@ -32,7 +42,7 @@ export function mayNestWrites(members: readonly VersionedMember[]): boolean {
   return isKnown;
 }
 
-/** Version of a member that does not; undefined: none is known. */
+/** Returns the version of a member that does not count nested writes, or undefined if no such member is known. */
 export function findOutdated(members: readonly VersionedMember[]): string | undefined {
   return members.find(({ countsNestedWrites: counts }) => counts === false)?.version;
 }

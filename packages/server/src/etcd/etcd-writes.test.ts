@@ -4,18 +4,18 @@ import { FaultyStore } from '@letterlock/core/testing';
 import { EtcdStore } from './etcd-store.ts';
 import { ByteProxy, type ProxyFault } from './testing/byte-proxy.ts';
 import { buildMilliseconds, EtcdServer } from './testing/etcd-server.ts';
-import { makeWorld, writeKinds, type WriteKind } from './testing/write-kinds.ts';
-import { actsIn, repeatable, toldBy, type Told } from './testing/write-outcomes.ts';
+import { createWorld, writeKinds, type WriteKind } from './testing/write-kinds.ts';
+import { countActions, repeatable, runForOutcome, type ReportedOutcome } from './testing/write-outcomes.ts';
 
-// Every write reaches a disk that others use too.
+// Writes can be slow, because other tests share the disk.
 jest.setTimeout(180_000);
 
-/** Lost answers of each kind of write. */
+/** The number of responses to drop for each kind of write. */
 const droppedAnswers = 100;
 const otherFaults = 10;
-/** Each costs two deadlines. */
+/** The number of responses to delay. It is small because each one costs two timeouts. */
 const lateAnswers = 5;
-/** While an answer is held, so that it is soon given up. */
+/** The timeout while a response is held, so that the client gives up quickly. */
 const shortMilliseconds = 250;
 const longMilliseconds = 10_000;
 
@@ -24,7 +24,7 @@ let proxy: ByteProxy;
 let worlds = 0;
 const opened: EtcdStore[] = [];
 
-/** A store through the proxy, or beside it, below a prefix. It knows etcd's version, so that no call but the struck one is under way. */
+/** Opens a store and fetches etcd's version first, so that no background call can trigger the injected fault. */
 async function openStore(endpoint: string, prefix: string, timeout: number): Promise<EtcdStore> {
   const store = new EtcdStore({ endpoints: [endpoint], credentials: undefined, prefix, timeoutMilliseconds: timeout });
   opened.push(store);
@@ -43,143 +43,151 @@ afterAll(async () => {
 });
 
 interface Tally {
-  readonly struck: number;
-  /** Writes that happened this often. */
+  readonly faults: number;
+  /** Maps the number of times that a write was applied to the number of such writes. */
   readonly applied: Readonly<Record<string, number>>;
   readonly misreported: number;
 }
 
-/** Runs one kind of write over and over, each time struck, and compares what callers were told with what is stored. */
-async function runStruck(
+/** Repeats one kind of write with a fault each time, and compares the reported outcomes with what was stored. */
+async function runWithFaults(
   kind: WriteKind,
   count: number,
-  o: {
+  setup: {
     readonly through: Store;
     readonly direct: Store;
-    readonly strike: () => void;
+    readonly injectFault: () => void;
     readonly after?: () => Promise<void>;
-    /** Writes at the same time, each of something of its own. Default: one. */
+    /** The number of concurrent writes, each to its own object. Defaults to 1. */
     readonly together?: number;
   },
 ): Promise<Tally> {
-  const world = await makeWorld(kind, o.through);
-  const told = new Map<string, Told>();
-  let struck = 0;
+  const world = await createWorld(kind, setup.through);
+  const outcomes = new Map<string, ReportedOutcome>();
+  let faults = 0;
   for (let run = 0; run < count; run += 1) {
     const ready: Awaited<ReturnType<typeof world.prepare>>[] = [];
-    for (let each = 0; each < (o.together ?? 1); each += 1) ready.push(await world.prepare());
+    for (let each = 0; each < (setup.together ?? 1); each += 1) ready.push(await world.prepare());
     world.store.beforeNextTransaction(() => {
-      struck += 1;
-      o.strike();
+      faults += 1;
+      setup.injectFault();
     });
-    const answers = await Promise.all(ready.map(({ write }) => toldBy(write)));
-    for (const [index, { object }] of ready.entries()) told.set(object, answers[index]!);
-    await o.after?.();
+    const answers = await Promise.all(ready.map(({ write }) => runForOutcome(write)));
+    for (const [index, { object }] of ready.entries()) outcomes.set(object, answers[index]!);
+    await setup.after?.();
   }
   await world.reopen?.();
-  await world.audit.resolve(o.direct, { limit: 4096 });
-  const acts = await actsIn(world, o.direct);
+  await world.audit.resolve(setup.direct, { limit: 4096 });
+  const acts = await countActions(world, setup.direct);
   const applied: Record<string, number> = {};
   let misreported = 0;
-  for (const [object, what] of told) {
+  for (const [object, what] of outcomes) {
     const times = acts.get(`${kind.act} ${object}`) ?? 0;
     const happened = repeatable.includes(kind.act) ? Math.min(times, 1) : times;
     applied[happened] = (applied[happened] ?? 0) + 1;
     if ((what === 'done' && happened !== 1) || (what === 'refused' && happened !== 0)) misreported += 1;
   }
-  return { struck, applied, misreported };
+  return { faults, applied, misreported };
 }
 
-function print(title: string, { struck, applied, misreported }: Tally): void {
+function print(title: string, { faults, applied, misreported }: Tally): void {
   const times = Object.keys(applied).join(' or ');
-  process.stdout.write(`${title}: ${struck} struck, applied ${times}, misreported ${misreported}\n`);
+  process.stdout.write(`${title}: ${faults} faults, applied ${times}, misreported ${misreported}\n`);
 }
 
 describe.each(writeKinds)('the write $name', (kind) => {
-  // An answer that is lost or late comes from etcd, so the write has happened. A request that is given up is sent again.
+  // A lost or late response came from etcd, so the write was applied. A request that timed out is sent again.
   const proxied = [
-    { fault: 'drop_answer', says: 'whose answer is lost', count: droppedAnswers, least: droppedAnswers },
-    { fault: 'hold_answer', says: 'whose answer comes too late', count: lateAnswers, least: lateAnswers },
+    { fault: 'drop_answer', condition: 'when its response is lost', count: droppedAnswers, minApplied: droppedAnswers },
+    {
+      fault: 'hold_answer',
+      condition: 'when its response arrives too late',
+      count: lateAnswers,
+      minApplied: lateAnswers,
+    },
     {
       fault: 'hold_request',
-      says: 'whose request arrives after everybody has given up',
+      condition: 'when its request arrives after the timeout',
       count: otherFaults,
-      least: otherFaults,
+      minApplied: otherFaults,
     },
   ] as const satisfies readonly {
     readonly fault: ProxyFault;
-    readonly says: string;
+    readonly condition: string;
     readonly count: number;
-    readonly least: number;
+    readonly minApplied: number;
   }[];
 
-  test.each(proxied)('$says: applied 0 or 1, misreported 0', async ({ fault, says, count, least }) => {
-    worlds += 1;
-    const prefix = `w${worlds}/`;
-    const before = proxy.hits;
-    const patient = await openStore(proxy.endpoint, prefix, longMilliseconds);
-    const hurried = await openStore(proxy.endpoint, prefix, shortMilliseconds);
-    // Connects, so that the short time is for the struck call alone.
-    await hurried.range({ key: 'none' }).catch(() => undefined);
-    let current = patient;
-    const tally = await runStruck(kind, count, {
-      through: {
-        range: (request, options) => current.range(request, options),
-        transact: (transaction, options) => current.transact(transaction, options),
-      },
-      direct: await openStore(server.endpoint, prefix, longMilliseconds),
-      strike: () => {
-        if (fault === 'hold_answer') current = hurried;
-        proxy.arm(fault);
-      },
-      after: async () => {
-        current = patient;
-        await proxy.release();
-      },
-    });
-    print(`${kind.name}, ${says}`, tally);
-    expect(tally.struck).toBe(count);
-    expect(proxy.hits - before).toBe(count);
-    expect(Object.keys(tally.applied).filter((times) => Number(times) > 1)).toEqual([]);
-    expect(tally.misreported).toBe(0);
-    expect(tally.applied[1] ?? 0).toBeGreaterThanOrEqual(least);
-  });
+  test.each(proxied)(
+    'is applied at most once and reported correctly $condition',
+    async ({ fault, condition, count, minApplied }) => {
+      worlds += 1;
+      const prefix = `w${worlds}/`;
+      const before = proxy.hits;
+      const patient = await openStore(proxy.endpoint, prefix, longMilliseconds);
+      const hurried = await openStore(proxy.endpoint, prefix, shortMilliseconds);
+      // Connect first, so that only the faulty call has to fit within the short timeout.
+      await hurried.range({ key: 'none' }).catch(() => undefined);
+      let current = patient;
+      const tally = await runWithFaults(kind, count, {
+        through: {
+          range: (request, options) => current.range(request, options),
+          transact: (transaction, options) => current.transact(transaction, options),
+        },
+        direct: await openStore(server.endpoint, prefix, longMilliseconds),
+        injectFault: () => {
+          if (fault === 'hold_answer') current = hurried;
+          proxy.arm(fault);
+        },
+        after: async () => {
+          current = patient;
+          await proxy.release();
+        },
+      });
+      print(`${kind.name}, ${condition}`, tally);
+      expect(tally.faults).toBe(count);
+      expect(proxy.hits - before).toBe(count);
+      expect(Object.keys(tally.applied).filter((times) => Number(times) > 1)).toEqual([]);
+      expect(tally.misreported).toBe(0);
+      expect(tally.applied[1] ?? 0).toBeGreaterThanOrEqual(minApplied);
+    },
+  );
 
-  test('with others in one call, whose answer is lost: applied 0 or 1, misreported 0', async () => {
+  test('is applied at most once and reported correctly when the response to its batch is lost', async () => {
     worlds += 1;
     const prefix = `w${worlds}/`;
     const through = await openStore(proxy.endpoint, prefix, longMilliseconds);
     const direct = await openStore(server.endpoint, prefix, longMilliseconds);
-    const strike = (): void => proxy.arm('drop_answer');
-    const tally = await runStruck(kind, otherFaults, { through, direct, strike, together: 8 });
-    print(`${kind.name}, eight at once, whose answer is lost`, tally);
+    const injectFault = (): void => proxy.arm('drop_answer');
+    const tally = await runWithFaults(kind, otherFaults, { through, direct, injectFault, together: 8 });
+    print(`${kind.name}, eight at once, response lost`, tally);
     expect(Object.keys(tally.applied).filter((times) => Number(times) > 1)).toEqual([]);
     expect(tally.misreported).toBe(0);
     expect(tally.applied[1] ?? 0).toBeGreaterThanOrEqual(otherFaults);
   });
 
-  test('sent twice: applied 1, misreported 0', async () => {
+  test('is applied once and reported correctly when it is sent twice', async () => {
     worlds += 1;
     const direct = await openStore(server.endpoint, `w${worlds}/`, longMilliseconds);
-    let isStruck = false;
+    let isArmed = false;
     const through = new FaultyStore(direct, ({ transaction }) => {
-      if (!isStruck || transaction === undefined) return 'none';
-      isStruck = false;
+      if (!isArmed || transaction === undefined) return 'none';
+      isArmed = false;
       return 'sent_twice';
     });
-    const strike = (): void => {
-      isStruck = true;
+    const injectFault = (): void => {
+      isArmed = true;
     };
-    const tally = await runStruck(kind, otherFaults, { through, direct, strike });
+    const tally = await runWithFaults(kind, otherFaults, { through, direct, injectFault });
     print(`${kind.name}, sent twice`, tally);
-    expect(tally).toEqual({ struck: otherFaults, applied: { 1: otherFaults }, misreported: 0 });
+    expect(tally).toEqual({ faults: otherFaults, applied: { 1: otherFaults }, misreported: 0 });
   });
 });
 
-describe('transactions of one turn', () => {
+describe('transactions in the same event loop turn', () => {
   const put = (key: string, text: string) => ({ do: 'put', key, value: Buffer.from(text) }) as const;
 
-  test('go in one commit, each with its own verdict and entries', async () => {
+  test('share one commit, and each get their own result and entries', async () => {
     const store = await openStore(server.endpoint, 'turn/', longMilliseconds);
     const { revision } = await store.transact({ compare: [], then: [put('old', '1')] });
     const answers = await Promise.all(
@@ -200,7 +208,7 @@ describe('transactions of one turn', () => {
     expect((await store.range({ key: 'new1' })).entries).toEqual([]);
   });
 
-  test('that want the same key: one of them has it', async () => {
+  test('have exactly one winner when they create the same key', async () => {
     const store = await openStore(server.endpoint, 'race/', longMilliseconds);
     const claims = Array.from({ length: 20 }, (_, index) =>
       store.transact({
@@ -214,7 +222,7 @@ describe('transactions of one turn', () => {
     expect(entries.map(({ key }) => key)).toEqual([`own${owners[0]}`]);
   });
 
-  test('with one that etcd refuses for its size: the others happen', async () => {
+  test('succeed even if etcd rejects one of the others as too large', async () => {
     const store = await openStore(server.endpoint, 'size/', longMilliseconds);
     const outcomes = await Promise.allSettled([
       store.transact({ compare: [], then: [put('small', '1')] }),

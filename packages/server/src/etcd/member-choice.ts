@@ -1,5 +1,6 @@
 /**
- * What a failed call to etcd means to the service, and which member is asked next. Without an answer only reading the store can tell what happened.
+ * Classifies failed etcd calls and chooses the member for the next call. When a call gets no response, only reading the
+ * store can show whether it was applied.
  * @module
  */
 import { ProblemError } from '@letterlock/protocol';
@@ -8,56 +9,63 @@ interface Failure {
   /** Matches `class: message` of the library's error. */
   readonly when: RegExp;
   readonly reason: string;
-  /** Whether another member may do better. */
-  readonly isMembers: boolean;
+  /** Whether the call might succeed on another member. */
+  readonly isMemberFault: boolean;
 }
 
-/** The first row that matches counts. Class names are etcd3's, one for each status of gRPC; messages are etcd's own. */
+/**
+ * The first matching row applies. The class names come from the etcd3 library, which has one per gRPC status. The
+ * messages come from etcd.
+ */
 const failures: readonly Failure[] = [
-  { when: /database space exceeded/, reason: 'store_full', isMembers: false },
-  { when: /message larger than max/i, reason: 'store_answer_too_large', isMembers: false },
-  { when: /request is too large/, reason: 'store_request_too_large', isMembers: false },
-  { when: /too many requests/, reason: 'store_overloaded', isMembers: false },
-  { when: /required revision has been compacted/, reason: 'store_compacted', isMembers: false },
-  { when: /^GRPCDeadlineExceeded/, reason: 'store_timeout', isMembers: true },
-  { when: /request timed out|no leader|leader changed/, reason: 'store_timeout', isMembers: true },
-  // As OpenSSL and Node say it: an alert is the member's refusal of our certificate, the others are ours of its.
-  { when: /^GRPCUnavailable.*(?:\balert\b|certificate|altnames)/is, reason: 'store_untrusted', isMembers: true },
-  { when: /^GRPCUnavailable/, reason: 'store_unreachable', isMembers: true },
+  { when: /database space exceeded/, reason: 'store_full', isMemberFault: false },
+  { when: /message larger than max/i, reason: 'store_answer_too_large', isMemberFault: false },
+  { when: /request is too large/, reason: 'store_request_too_large', isMemberFault: false },
+  { when: /too many requests/, reason: 'store_overloaded', isMemberFault: false },
+  { when: /required revision has been compacted/, reason: 'store_compacted', isMemberFault: false },
+  { when: /^GRPCDeadlineExceeded/, reason: 'store_timeout', isMemberFault: true },
+  { when: /request timed out|no leader|leader changed/, reason: 'store_timeout', isMemberFault: true },
+  // These are OpenSSL and Node messages. An alert means that the member rejected our certificate; the others mean that
+  // we rejected the member's.
+  { when: /^GRPCUnavailable.*(?:\balert\b|certificate|altnames)/is, reason: 'store_untrusted', isMemberFault: true },
+  { when: /^GRPCUnavailable/, reason: 'store_unreachable', isMemberFault: true },
   {
     when: /^(?:GRPCUnauthenticated|EtcdPermissionDenied|EtcdInvalidAuthToken|EtcdAuthenticationFailed)/,
     reason: 'store_denied',
-    isMembers: false,
+    isMemberFault: false,
   },
 ];
-/** Unknown kinds: the member may be the cause. */
-const otherFailure = { reason: 'store_failed', isMembers: true } as const;
+/** The classification of an unrecognised error, which the member may have caused. */
+const otherFailure = { reason: 'store_failed', isMemberFault: true } as const;
 
-/** A failed call, as the store port tells it. */
+/** A failed call, translated into the error that the `Store` interface throws. */
 export interface StoreFailure {
   readonly problem: ProblemError;
   /** Whether the next call should go to another member. */
-  readonly isMembers: boolean;
+  readonly isMemberFault: boolean;
 }
 
-/** Names a failure of the library. */
-export function failureOf(error: unknown): StoreFailure {
+/** Translates an error from the client library into a store failure. */
+export function classifyFailure(error: unknown): StoreFailure {
   const { constructor, message } = Object(error) as {
     readonly constructor?: { name?: string };
     readonly message?: unknown;
   };
   const text = `${constructor?.name ?? ''}: ${typeof message === 'string' ? message : ''}`;
-  const { reason, isMembers } = failures.find(({ when }) => when.test(text)) ?? otherFailure;
-  return { problem: new ProblemError('unavailable', { reason, cause: error }), isMembers };
+  const { reason, isMemberFault } = failures.find(({ when }) => when.test(text)) ?? otherFailure;
+  return { problem: new ProblemError('unavailable', { reason, cause: error }), isMemberFault };
 }
 
-/** The same member until it does not answer, then the next. Calls that fail together move it on once. */
+/**
+ * Selects the etcd member for calls. It stays with one member until that member fails, and then moves to the next.
+ * Concurrent failures on the same member advance it only once.
+ */
 export class MemberChoice {
   readonly #count: number;
   #current: number;
   readonly #avoided = new Set<number>();
 
-  /** @param first - where to begin; replicas begin at different members */
+  /** @param first - The index of the initial member. It varies so that replicas spread across the members. */
   constructor(count: number, first: number) {
     this.#count = count;
     this.#current = first % count;
@@ -67,19 +75,19 @@ export class MemberChoice {
     return this.#current;
   }
 
-  /** A call to this member failed by the member's fault. */
+  /** Reports that a call failed because of the member at this index. */
   failed(index: number): void {
-    if (index === this.#current) this.#moveOn();
+    if (index === this.#current) this.#advance();
   }
 
-  /** Keeps away from a member until the returned function is called; the only member cannot be avoided. */
+  /** Skips a member until the returned function is called. The only member of a cluster is never skipped. */
   avoid(index: number): () => void {
     this.#avoided.add(index);
-    if (index === this.#current) this.#moveOn();
+    if (index === this.#current) this.#advance();
     return () => this.#avoided.delete(index);
   }
 
-  #moveOn(): void {
+  #advance(): void {
     for (let step = 1; step <= this.#count; step += 1) {
       const next = (this.#current + step) % this.#count;
       if (this.#avoided.has(next)) continue;

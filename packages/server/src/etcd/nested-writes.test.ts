@@ -10,10 +10,10 @@ beforeAll(async () => {
 afterAll(() => server.close());
 
 test.each([
-  { name: 'go together at an etcd that counts them', counts: true, calls: 1 },
-  { name: 'go alone at one that does not', counts: false, calls: 3 },
-  { name: 'go alone while its version is unknown', counts: undefined, calls: 3 },
-])('writes of one turn $name', async ({ counts, calls }) => {
+  { name: 'are batched when etcd counts nested writes against its quota', counts: true, calls: 1 },
+  { name: 'are sent separately when etcd does not count nested writes', counts: false, calls: 3 },
+  { name: "are sent separately while etcd's version is unknown", counts: undefined, calls: 3 },
+])('writes in the same event loop turn $name', async ({ counts, calls }) => {
   const { endpoint, credentials } = server;
   const store = new EtcdStore({ endpoints: [endpoint], credentials, prefix: 'nested/', timeoutMilliseconds: 10_000 });
   const member = store.members[0]!;
@@ -38,7 +38,7 @@ test.each([
   }
 });
 
-test('a store asks for the version with its first writes', async () => {
+test("requests etcd's version after the first write", async () => {
   const { endpoint, credentials } = server;
   const store = new EtcdStore({ endpoints: [endpoint], credentials, prefix: 'asked/', timeoutMilliseconds: 10_000 });
   const member = store.members[0]!;

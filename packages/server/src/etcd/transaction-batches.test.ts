@@ -2,8 +2,8 @@ import { describe, expect, test } from '@jest/globals';
 import type { Operation, Transaction } from '@letterlock/core';
 import { ProblemError } from '@letterlock/protocol';
 import type { ITxnRequest } from 'etcd3';
-import { sentTransactionOf } from './etcd-request.ts';
-import { companyOf, TransactionBatches } from './transaction-batches.ts';
+import { encodeTransaction } from './etcd-request.ts';
+import { classifyForBatching, TransactionBatches } from './transaction-batches.ts';
 
 const put = (key: string, bytes = 1): Operation => ({ do: 'put', key, value: new Uint8Array(bytes) });
 const get = (key: string): Operation => ({ do: 'get', key });
@@ -14,7 +14,7 @@ type Send = ConstructorParameters<typeof TransactionBatches>[0];
 type Answer = Awaited<ReturnType<Send>>;
 const header = { revision: '7' };
 
-/** Answers every part, and tells how many parts each call had. */
+/** Creates a batcher with a fake etcd, and records how many transactions each call contained. */
 function recording(answer: (parts: number) => unknown = partsThatSucceed) {
   const calls: number[] = [];
   const batches = new TransactionBatches(async ({ success = [] }: ITxnRequest) => {
@@ -22,7 +22,7 @@ function recording(answer: (parts: number) => unknown = partsThatSucceed) {
     calls.push(parts === 0 ? 1 : parts);
     return answer(parts) as Answer;
   });
-  const add = (transaction: Transaction) => batches.add(transaction, sentTransactionOf(transaction, 'p/').request);
+  const add = (transaction: Transaction) => batches.add(transaction, encodeTransaction(transaction, 'p/').request);
   return { calls, add };
 }
 
@@ -35,7 +35,7 @@ function partsThatSucceed(parts: number): unknown {
 }
 
 describe('TransactionBatches', () => {
-  test('sends what comes in one turn in one call, and gives each its own answer with the revision of all', async () => {
+  test('sends the transactions of one turn in one call, and returns each result with the shared revision', async () => {
     const { calls, add } = recording();
     const answers = await Promise.all([add(writing(put('a'))), add(writing(put('b'))), add(writing(put('c')))]);
     expect(calls).toEqual([3]);
@@ -43,7 +43,7 @@ describe('TransactionBatches', () => {
     for (const answer of answers) expect(answer?.header).toEqual(header);
   });
 
-  test('sends one alone as it is', async () => {
+  test('sends a single transaction without nesting it', async () => {
     const { calls, add } = recording();
     expect(await add(writing(put('a')))).toEqual(partsThatSucceed(0));
     await add(writing(put('a')));
@@ -71,7 +71,7 @@ describe('TransactionBatches', () => {
       other: writing(put('k')),
     },
   ] as const satisfies readonly { name: string; one: Transaction; other: Transaction }[])(
-    'keeps two apart that touch the same key: $name',
+    'separates two transactions that conflict on a key: $name',
     async ({ one, other }) => {
       const { calls, add } = recording();
       await Promise.all([add(one), add(other)]);
@@ -79,7 +79,7 @@ describe('TransactionBatches', () => {
     },
   );
 
-  test('keeps two together that compare and read the same key', async () => {
+  test('batches two transactions that only compare and read the same keys', async () => {
     const { calls, add } = recording();
     const of = (key: string): Transaction => ({
       compare: [{ key: 'k', field: 'create', is: '>', revision: 0 }],
@@ -89,7 +89,7 @@ describe('TransactionBatches', () => {
     expect(calls).toEqual([2]);
   });
 
-  test('begins another call after 32, and before it has more than 512 KiB', async () => {
+  test('starts a new batch after 32 transactions, or before exceeding 512 KiB', async () => {
     const many = recording();
     await Promise.all(Array.from({ length: 33 }, (_, index) => many.add(writing(put(`k${index}`)))));
     expect(many.calls).toEqual([32, 1]);
@@ -98,20 +98,20 @@ describe('TransactionBatches', () => {
     expect(large.calls).toEqual([2, 1]);
   });
 
-  test('begins another call after 15 reads, since an answer of 16 could be too long to be taken in', async () => {
+  test('starts a new batch after 15 gets, because 16 could exceed the response limit', async () => {
     const { calls, add } = recording();
     await Promise.all(Array.from({ length: 16 }, (_, index) => add(writing(put(`k${index}`), get(`l${index}`)))));
     expect(calls).toEqual([15, 1]);
   });
 
-  test('sends reads as plain parts, or etcd would make a commit of them', async () => {
+  test('sends reads as range requests, so that etcd does not commit them', async () => {
     const sent: ITxnRequest[] = [];
     const batches = new TransactionBatches(async (request) => {
       sent.push(request);
       const responses = ['a', 'b'].map(() => ({ response_range: { kvs: [] } }));
       return { header, succeeded: true, responses };
     });
-    const add = (transaction: Transaction) => batches.add(transaction, sentTransactionOf(transaction, 'p/').request);
+    const add = (transaction: Transaction) => batches.add(transaction, encodeTransaction(transaction, 'p/').request);
     const answers = await Promise.all([add(writing(get('a'))), add(writing(get('b')))]);
     const success = ['p/a', 'p/b'].map((key) => ({ request_range: { key: Buffer.from(key) } }));
     expect(sent).toEqual([{ compare: [], success, failure: [] }]);
@@ -119,7 +119,7 @@ describe('TransactionBatches', () => {
     expect(answers).toEqual([1, 2].map(() => ({ header, succeeded: true, responses })));
   });
 
-  test('tells all of a call that has no answer', async () => {
+  test('rejects every transaction in a batch whose call fails', async () => {
     const lost = new ProblemError('unavailable', { reason: 'store_unreachable' });
     const { add } = recording(() => {
       throw lost;
@@ -132,10 +132,16 @@ describe('TransactionBatches', () => {
   });
 
   test.each([
-    { name: 'a part too few', change: { responses: [{ response_txn: { succeeded: true, responses: [] } }] } },
-    { name: 'a response that is no part', change: { responses: [{ response_put: {} }, { response_put: {} }] } },
-    { name: 'a whole that did not happen', change: { succeeded: false } },
-  ])('refuses $name', async ({ change }) => {
+    {
+      name: 'a batch response with too few parts',
+      change: { responses: [{ response_txn: { succeeded: true, responses: [] } }] },
+    },
+    {
+      name: 'a part that is not a transaction response',
+      change: { responses: [{ response_put: {} }, { response_put: {} }] },
+    },
+    { name: 'a batch response that reports failure', change: { succeeded: false } },
+  ])('rejects $name', async ({ change }) => {
     const { add } = recording((parts) => ({ ...(partsThatSucceed(parts) as object), ...change }));
     const outcomes = await Promise.allSettled([add(writing(put('a'))), add(writing(put('b')))]);
     for (const outcome of outcomes) {
@@ -144,31 +150,31 @@ describe('TransactionBatches', () => {
   });
 });
 
-describe('companyOf()', () => {
+describe('classifyForBatching()', () => {
   test.each([
-    { name: 'a write', transaction: writing(put('a')), company: 'writes' },
-    { name: 'a read of one key', transaction: writing(get('a')), company: 'reads' },
-    { name: 'a read of two keys', transaction: writing(get('a'), get('b')), company: 'nothing' },
+    { name: 'a write', transaction: writing(put('a')), batchKind: 'writes' },
+    { name: 'a read of one key', transaction: writing(get('a')), batchKind: 'reads' },
+    { name: 'a read of two keys', transaction: writing(get('a'), get('b')), batchKind: 'alone' },
     {
       name: 'a read with a comparison',
       transaction: { compare: [{ key: 'k', field: 'mod', is: '=', revision: 0 }], then: [get('a')] },
-      company: 'nothing',
+      batchKind: 'alone',
     },
-    { name: 'a comparison', transaction: writing(), company: 'nothing' },
+    { name: 'a comparison', transaction: writing(), batchKind: 'alone' },
     {
-      name: 'as many operations as are left beside 32 parts',
+      name: 'the most operations that fit next to 32 parts',
       transaction: writing(put('a'), ...Array.from({ length: 95 }, (_, index) => get(`k${index}`))),
-      company: 'writes',
+      batchKind: 'writes',
     },
     {
-      name: 'more operations than that',
+      name: 'one operation more than fits next to 32 parts',
       transaction: writing(put('a'), ...Array.from({ length: 96 }, (_, index) => get(`k${index}`))),
-      company: 'nothing',
+      batchKind: 'alone',
     },
-  ] as const satisfies readonly { name: string; transaction: Transaction; company: string }[])(
-    '$name: $company',
-    ({ transaction, company }) => {
-      expect(companyOf(transaction)).toBe(company);
+  ] as const satisfies readonly { name: string; transaction: Transaction; batchKind: string }[])(
+    'classifies $name as $batchKind',
+    ({ transaction, batchKind }) => {
+      expect(classifyForBatching(transaction)).toBe(batchKind);
     },
   );
 });

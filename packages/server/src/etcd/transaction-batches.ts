@@ -1,33 +1,40 @@
 /**
- * Sends transactions of one turn of the event loop together, as parts of one: a call and a commit cost more than what is in them. No two transactions of a
- * batch touch a key that one of them writes: etcd compares all parts with the state before the whole, so they would not see each other.
+ * Combines the transactions of one event loop turn into a single etcd transaction, because the call and the commit cost
+ * more than the operations in them. No transaction in a batch touches a key that another one writes: etcd evaluates all
+ * comparisons against the state before the batch, so they would not see each other's writes.
  * @module
  */
 import { maximumOperations, type Transaction } from '@letterlock/core';
 import type { IRequestOp, ITxnRequest } from 'etcd3';
-import { partsOf, type LooseTransactionAnswer } from './etcd-answer.ts';
+import { splitBatchResponse, type RawTransactionResponse } from './etcd-answer.ts';
 
-/** A batch is lost or delayed as a whole, so it is kept small. Its parts and theirs share etcd's limit of operations. */
-const mostParts = 32;
-const mostOperations = maximumOperations - mostParts;
-/** Written values, bytes: far below what etcd takes in one request (1.5 MiB), so that no part fails for the size of another. */
-const mostBytes = 524_288;
-/** Values that are read: so many of the longest, of 1 MiB, are still an answer that is taken in. */
-const mostGets = 15;
+/**
+ * Batches are small because a lost or delayed call affects every transaction in it. The transactions and their
+ * operations share etcd's limit on operations.
+ */
+const maxParts = 32;
+const maxOperationsPerPart = maximumOperations - maxParts;
+/**
+ * The maximum total size of the values that a batch writes. It is far below etcd's request limit of 1.5 MiB, so that no
+ * transaction fails because of another one's size.
+ */
+const maxBytes = 524_288;
+/** The maximum number of gets in a batch. This many values of the largest size, 1 MiB, still fit in one response. */
+const maxGets = 15;
 
-/** Keys of a transaction, in both branches. */
+/** The keys and sizes that decide whether a transaction fits in a batch. The keys cover both branches. */
 interface Footprint {
   readonly touched: readonly string[];
   readonly written: readonly string[];
   readonly bytes: number;
-  /** Of `then`: what is read when a comparison fails are short records. */
+  /** The number of gets in the `then` branch. The `otherwise` branch reads only short records, so it is ignored. */
   readonly gets: number;
 }
 interface Part {
   readonly request: ITxnRequest;
-  /** What it is among others. */
+  /** The form in which the transaction is sent as part of a batch. */
   readonly operation: IRequestOp;
-  readonly resolve: (answer: LooseTransactionAnswer) => void;
+  readonly resolve: (response: RawTransactionResponse) => void;
   readonly reject: (error: unknown) => void;
 }
 interface Batch {
@@ -39,14 +46,15 @@ interface Batch {
 }
 
 /**
- * With what a transaction may share a call. Writes and reads of one key stay apart: reads alone need no commit, and a store that is
- * full answers them. `nothing`: it leaves no room, or would make a commit of the reads beside it.
+ * Decides which batch a transaction may join. Writes and single-key reads are batched separately, because reads need no
+ * commit and still work when the store is full. `alone` means that the transaction is too large to share a call, or
+ * that it would turn a batch of reads into a commit.
  */
-export function companyOf(transaction: Transaction): 'writes' | 'reads' | 'nothing' {
+export function classifyForBatching(transaction: Transaction): 'writes' | 'reads' | 'alone' {
   const { compare, then, otherwise = [] } = transaction;
   if (isPlainRead(transaction)) return 'reads';
-  if (Math.max(compare.length, then.length, otherwise.length) > mostOperations) return 'nothing';
-  return then.some(({ do: what }) => what !== 'get') ? 'writes' : 'nothing';
+  if (Math.max(compare.length, then.length, otherwise.length) > maxOperationsPerPart) return 'alone';
+  return then.some(({ do: what }) => what !== 'get') ? 'writes' : 'alone';
 }
 
 function isPlainRead({ compare, then }: Transaction): boolean {
@@ -54,29 +62,31 @@ function isPlainRead({ compare, then }: Transaction): boolean {
 }
 
 export class TransactionBatches {
-  readonly #send: (request: ITxnRequest) => Promise<LooseTransactionAnswer>;
+  readonly #send: (request: ITxnRequest) => Promise<RawTransactionResponse>;
   #open: Batch | undefined;
 
-  /** @param send - makes one call, once */
-  constructor(send: (request: ITxnRequest) => Promise<LooseTransactionAnswer>) {
+  /** @param send - Makes a single call to etcd, without retries. */
+  constructor(send: (request: ITxnRequest) => Promise<RawTransactionResponse>) {
     this.#send = send;
   }
 
   /**
-   * Sends a transaction with others of this turn, all of one company. An answer that does not come is missed by all of them.
-   * @param request - the same as it is sent. @throws as `send` does
+   * Sends a transaction together with the others from this event loop turn, which must all have the same
+   * `classifyForBatching` result. If the response is lost, they all fail.
+   * @param request - The transaction in wire format.
+   * @throws Whatever `send` throws.
    */
-  add(transaction: Transaction, request: ITxnRequest): Promise<LooseTransactionAnswer> {
-    const footprint = footprintOf(transaction);
+  add(transaction: Transaction, request: ITxnRequest): Promise<RawTransactionResponse> {
+    const footprint = measureFootprint(transaction);
     let batch = this.#open;
     if (batch === undefined || !fits(batch, footprint)) batch = this.#begin();
     for (const key of footprint.touched) batch.touched.add(key);
     for (const key of footprint.written) batch.written.add(key);
     batch.bytes += footprint.bytes;
     batch.gets += footprint.gets;
-    // etcd makes a commit of whatever has a transaction in it, even if that only reads.
+    // etcd commits any request that contains a nested transaction, even a read-only one.
     const operation = isPlainRead(transaction) ? request.success![0]! : { request_txn: request };
-    const { promise, resolve, reject } = Promise.withResolvers<LooseTransactionAnswer>();
+    const { promise, resolve, reject } = Promise.withResolvers<RawTransactionResponse>();
     batch.parts.push({ request, operation, resolve, reject });
     return promise;
   }
@@ -99,15 +109,15 @@ export class TransactionBatches {
         return;
       }
       const success = parts.map(({ operation }) => operation);
-      const answers = partsOf(await this.#send({ compare: [], success, failure: [] }), parts.length);
-      for (const [index, { resolve }] of parts.entries()) resolve(answers[index]);
+      const responses = splitBatchResponse(await this.#send({ compare: [], success, failure: [] }), parts.length);
+      for (const [index, { resolve }] of parts.entries()) resolve(responses[index]);
     } catch (error) {
       for (const { reject } of parts) reject(error);
     }
   }
 }
 
-function footprintOf({ compare, then, otherwise = [] }: Transaction): Footprint {
+function measureFootprint({ compare, then, otherwise = [] }: Transaction): Footprint {
   const touched = compare.map(({ key }) => key);
   const written: string[] = [];
   let bytes = 0;
@@ -124,9 +134,9 @@ function footprintOf({ compare, then, otherwise = [] }: Transaction): Footprint 
 
 function fits(batch: Batch, { touched, written, bytes, gets }: Footprint): boolean {
   return (
-    batch.parts.length < mostParts &&
-    batch.bytes + bytes <= mostBytes &&
-    batch.gets + gets <= mostGets &&
+    batch.parts.length < maxParts &&
+    batch.bytes + bytes <= maxBytes &&
+    batch.gets + gets <= maxGets &&
     !written.some((key) => batch.touched.has(key)) &&
     !touched.some((key) => batch.written.has(key))
   );

@@ -1,8 +1,11 @@
-/** Counts and times the calls to the store, whichever it is. @module */
+/**
+ * Records metrics for the duration and failures of store calls.
+ * @module
+ */
 import type { Store } from '@letterlock/core';
 import { isProblemError } from '@letterlock/protocol';
 
-/** Why a call failed: the reasons that a store gives (server/etcd). Others count as `store_failed`. */
+/** The reasons for which a store call can fail. Any other error is counted as `store_failed`. */
 export const storeFailureReasons = [
   'store_answer_invalid',
   'store_answer_too_large',
@@ -24,14 +27,14 @@ export interface StoreCallMetrics {
   storeFailed(reason: StoreFailureReason): void;
 }
 
-/** A store that tells the metrics of every call. */
+/** Wraps a store so that every call is recorded in the metrics. */
 export function countCalls(store: Store, metrics: StoreCallMetrics): Store {
-  const counted = async <T>(call: keyof Store, answer: Promise<T>): Promise<T> => {
+  const counted = async <T>(call: keyof Store, result: Promise<T>): Promise<T> => {
     const startedAt = performance.now();
     try {
-      return await answer;
+      return await result;
     } catch (error) {
-      metrics.storeFailed(reasonOf(error));
+      metrics.storeFailed(classifyFailure(error));
       throw error;
     } finally {
       metrics.storeAnswered(call, (performance.now() - startedAt) / 1000);
@@ -43,7 +46,7 @@ export function countCalls(store: Store, metrics: StoreCallMetrics): Store {
   };
 }
 
-function reasonOf(error: unknown): StoreFailureReason {
+function classifyFailure(error: unknown): StoreFailureReason {
   const reason = isProblemError(error) ? error.reason : undefined;
   return storeFailureReasons.find((each) => each === reason) ?? 'store_failed';
 }

@@ -1,4 +1,7 @@
-/** Files of the client certificate that change while the process runs, and what is said of the space in the store. @module */
+/**
+ * Tests reloading the etcd client certificate, and how the store's space usage is reported.
+ * @module
+ */
 import { afterAll, beforeAll, describe, expect, jest, test } from '@jest/globals';
 import { MemoryStore } from '@letterlock/core';
 import { SealWorld } from '@letterlock/core/testing';
@@ -9,11 +12,11 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { pino } from 'pino';
 import type { EtcdCredentials } from '../etcd/etcd-member.ts';
 import { buildMilliseconds, createCertificate, EtcdServer } from '../etcd/testing/etcd-server.ts';
-import { openStore, spaceOf, type StoreSpace } from './open-store.ts';
+import { openStore, summariseSpace, type StoreSpace } from './open-store.ts';
 import { findUnreadyReasons, findWarnings } from '../process/readiness.ts';
 import { systemClock } from '../process/system-clock.ts';
 
-// Every write reaches a disk that others use too.
+// Writes can be slow, because other tests share the disk.
 jest.setTimeout(180_000);
 
 let server: EtcdServer;
@@ -28,7 +31,7 @@ afterAll(async () => {
   await server.close();
 });
 
-/** Puts files in their places, each whole from one moment to the next. */
+/** Replaces each credential file atomically. */
 function place({ ca, certificate, key }: EtcdCredentials): void {
   for (const [name, content] of Object.entries({ 'ca.crt': ca, 'client.key': key, 'client.crt': certificate })) {
     writeFileSync(join(folder, `${name}.new`), content, { mode: 0o600 });
@@ -36,13 +39,13 @@ function place({ ca, certificate, key }: EtcdCredentials): void {
   }
 }
 
-async function until(isSo: () => boolean | Promise<boolean>): Promise<void> {
+async function until(condition: () => boolean | Promise<boolean>): Promise<void> {
   const end = performance.now() + 20_000;
-  while (!(await isSo()) && performance.now() < end) await pause(20);
-  expect(await isSo()).toBe(true);
+  while (!(await condition()) && performance.now() < end) await pause(20);
+  expect(await condition()).toBe(true);
 }
 
-test('a client certificate that was replaced is used from then on, and a pair that does not fit is not', async () => {
+test('reloads a replaced client certificate, and ignores one whose key does not match', async () => {
   const [first, second] = server.allCredentials;
   place(first!);
   const logged: string[] = [];
@@ -71,13 +74,13 @@ test('a client certificate that was replaced is used from then on, and a pair th
     };
     await opened.store.transact({ compare: [], then: [{ do: 'put', key: 'kept', value: Buffer.from('1') }] });
     place({ ...second!, key: createCertificate().key });
-    await until(() => logged.some((line) => line.includes('Kept the old client certificate for etcd')));
+    await until(() => logged.some((line) => line.includes('Could not reload the client certificate for etcd')));
     expect(await isAnswering()).toBe(true);
 
     place(second!);
     await until(() => logged.some((line) => line.includes('Reloaded the client certificate for etcd')));
     expect(await isAnswering()).toBe(true);
-    // The proof that it is the second: the server no longer knows the first.
+    // Prove that the second certificate is in use by making the server distrust the first.
     server.trustOnly(second!);
     await server.restart(second);
     await until(isAnswering);
@@ -87,7 +90,7 @@ test('a client certificate that was replaced is used from then on, and a pair th
   }
 });
 
-describe('space', () => {
+describe('store space', () => {
   const report = {
     compactedTo: undefined,
     defragmented: [],
@@ -96,18 +99,18 @@ describe('space', () => {
     databaseBytes: 80,
     usedBytes: 40,
     failed: [],
-    isLeftToOthers: false,
+    isNewlyDenied: false,
   };
   const space: StoreSpace = { databaseBytes: 80, usedBytes: 40, quotaBytes: 100, isFull: false };
 
   test.each([
     { name: 'a measured store', change: {}, is: space },
-    { name: 'a store that nobody could measure', change: { databaseBytes: 0 }, is: undefined },
+    { name: 'a store that could not be measured', change: { databaseBytes: 0 }, is: undefined },
     { name: 'a full store', change: { alarms: ['Nospace'] }, is: { ...space, isFull: true } },
-    { name: 'a full store that was given room', change: { alarms: ['Nospace'], disarmed: 1 }, is: space },
-    { name: 'a damaged store', change: { alarms: ['Corrupt'] }, is: space },
-  ])('of $name', ({ change, is }) => {
-    expect(spaceOf({ ...report, ...change }, 100)).toEqual(is);
+    { name: 'a full store whose alarm was cleared', change: { alarms: ['Nospace'], disarmed: 1 }, is: space },
+    { name: 'a corrupt store', change: { alarms: ['Corrupt'] }, is: space },
+  ])('is summarised for $name', ({ change, is }) => {
+    expect(summariseSpace({ ...report, ...change }, 100)).toEqual(is);
   });
 
   const sources = {
@@ -116,32 +119,32 @@ describe('space', () => {
     clock: { doubt: undefined },
   };
   test.each([
-    { name: 'below four fifths', space: { ...space, databaseBytes: 79 }, warnings: [] },
-    { name: 'from four fifths on', space, warnings: ['store_nearly_full'] },
-    { name: 'never for a store without a limit', space: undefined, warnings: [] },
-  ])('warns $name', ({ space: found, warnings }) => {
+    { name: 'raises no warning below 80% of the quota', space: { ...space, databaseBytes: 79 }, warnings: [] },
+    { name: 'raises a warning at 80% of the quota', space, warnings: ['store_nearly_full'] },
+    { name: 'raises no warning for a store without a quota', space: undefined, warnings: [] },
+  ])('$name', ({ space: found, warnings }) => {
     expect(findWarnings({ ...sources, storage: { ...sources.storage, space: () => found } })).toEqual(warnings);
   });
 
   test.each([
     {
-      name: 'a clock in doubt',
+      name: 'an unreliable clock',
       change: { clock: { doubt: { reason: 'clock_set' as const, aheadSeconds: 1 } } },
       warning: 'clock_in_doubt',
     },
     {
-      name: 'an etcd that does not hold all writes to its quota',
+      name: 'an etcd that does not enforce its quota on all writes',
       change: { storage: { ...sources.storage, outdated: () => '3.6.13' } },
       warning: 'store_outdated',
     },
-  ])('warns of $name', ({ change, warning }) => {
+  ])('warns about $name', ({ change, warning }) => {
     expect(findWarnings({ ...sources, ...change })).toEqual([warning]);
   });
 
   test.each([
     { name: 'not ready', isFull: true, reasons: ['store_full'] },
     { name: 'ready', isFull: false, reasons: [] },
-  ])('a store with isFull $isFull leaves the process $name', async ({ isFull, reasons }) => {
+  ])('makes the process $name when isFull is $isFull', async ({ isFull, reasons }) => {
     const { installation } = await SealWorld.unsealed();
     const found = await findUnreadyReasons({
       ...sources,

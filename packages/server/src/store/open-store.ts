@@ -1,6 +1,6 @@
 /**
- * Opens the configured store, with what follows from its kind: whether it outlives the process, and what keeps it in order. etcd is reached with a client
- * certificate only.
+ * Opens the configured store, in memory or on etcd, and starts its background tasks. Connections to etcd always use a
+ * client certificate.
  * @module
  */
 import { MemoryStore, type MachineClock, type Entry, type Store } from '@letterlock/core';
@@ -15,49 +15,58 @@ import { readAuthorities, readTlsFiles, TlsFiles } from '../tls/tls-files.ts';
 
 export interface OpenedStore {
   readonly store: Store;
-  /** It ends with the process, so the service initialises itself. */
+  /** Whether the data is lost when the process exits. If so, the service initialises itself. */
   readonly isTransient: boolean;
-  /** How long a tombstone outlives its wrap. */
+  /** How long a wrap's tombstone is retained after the wrap is gone. */
   readonly tombstoneSeconds: number;
-  /** PEM of the client certificate; undefined without one. */
+  /** Returns the PEM client certificate for etcd, or undefined for the in-memory store. */
   readonly certificate: () => string | undefined;
-  /** How full the store is, as of the last minute; undefined before that, and for a store without a limit. */
+  /**
+   * Returns the store's size, which is measured every minute. Returns undefined before the first measurement and for a
+   * store without a quota.
+   */
   readonly space: () => StoreSpace | undefined;
-  /** Version of a member of etcd that does not hold all writes to its quota; undefined: none is known. */
+  /** Returns the version of an etcd member that does not enforce its quota on all writes, if one is known. */
   readonly outdated: () => string | undefined;
-  /** Keys; undefined where counting them is not cheap. */
+  /** Returns the number of keys, or undefined if counting them would be expensive. */
   readonly size: () => number | undefined;
-  /** All entries in memory. @throws TypeError for a durable store: etcd's own tools read it */
+  /**
+   * Returns all entries of the in-memory store.
+   * @throws TypeError for a durable store, which is read with etcd's own tools.
+   */
   readonly dump: () => Iterable<Entry>;
-  /** Looks at once whether the files of the client certificate have changed. */
+  /** Checks immediately whether the client certificate files have changed. */
   readonly reopenFiles: () => void;
   readonly close: () => Promise<void>;
 }
 
-/** Of the largest member. */
+/** The space usage of the largest etcd member. */
 export interface StoreSpace {
-  /** Size of the file, which is what the quota is about. */
+  /** The size of the database file, to which the quota applies. */
   readonly databaseBytes: number;
-  /** What a defragmentation would leave. */
+  /** The size that the file would have after defragmentation. */
   readonly usedBytes: number;
   readonly quotaBytes: number;
-  /** Nothing can be written until there is room again. */
+  /** Whether etcd rejects all writes until space is freed. */
   readonly isFull: boolean;
 }
 
 export interface OpenStoreOptions {
   readonly clock: MachineClock;
   readonly log: Logger;
-  /** How often the files of the client certificate are looked at. Default 10 s. */
+  /** The interval for polling the client certificate files. Defaults to 10 s. */
   readonly certificateCheckMilliseconds?: number | undefined;
-  /** Put around the store before anything uses it. Default: nothing. */
+  /** Wraps the store before anything uses it, for example to add metrics. */
   readonly decorate?: (store: Store) => Store;
 }
 
 const maintainEveryMilliseconds = 60_000;
 const certificateCheckMilliseconds = 10_000;
 
-/** @throws ConfigError for certificate files that cannot be used */
+/**
+ * Opens the store that the configuration selects.
+ * @throws ConfigError if etcd's certificate files are unusable.
+ */
 export function openStore(config: StoreConfig, options: OpenStoreOptions): OpenedStore {
   const opened = config.etcd === undefined ? openMemory() : openEtcd(config.etcd, options);
   return { ...opened, store: options.decorate?.(opened.store) ?? opened.store };
@@ -86,7 +95,7 @@ function openEtcd(config: EtcdConfig, { clock, log, ...options }: OpenStoreOptio
   const watched = new TlsFiles(files, { at, others: [caFile] });
   let credentials = { ca: readCa(), ...readTlsFiles(files, clock.nowSeconds(), at) };
   let space: StoreSpace | undefined;
-  let toldVersion: string | undefined;
+  let loggedVersion: string | undefined;
   const store = new EtcdStore({ endpoints, credentials, prefix });
   const maintenance = new EtcdMaintenance({ members: store.members, choice: store.choice, clock, prefix });
   const maintaining = repeat({
@@ -94,17 +103,17 @@ function openEtcd(config: EtcdConfig, { clock, log, ...options }: OpenStoreOptio
     run: (signal) =>
       untilAborted(
         maintain(maintenance, log).then((report) => {
-          space = spaceOf(report, quotaBytes) ?? space;
+          space = summariseSpace(report, quotaBytes) ?? space;
           const version = findOutdated(store.members);
-          if (version !== undefined && version !== toldVersion) {
-            log.warn({ version }, 'Found an etcd that does not hold all writes to its quota: it needs an update');
+          if (version !== undefined && version !== loggedVersion) {
+            log.warn({ version }, 'This etcd version does not enforce its quota on all writes; upgrade etcd');
           }
-          toldVersion = version;
+          loggedVersion = version;
           return undefined;
         }),
         signal,
       ),
-    onError: (error) => log.error({ error }, 'Maintenance of etcd failed'),
+    onError: (error) => log.error({ error }, 'etcd maintenance failed'),
   });
   const following = repeat({
     everyMilliseconds: options.certificateCheckMilliseconds ?? certificateCheckMilliseconds,
@@ -116,7 +125,8 @@ function openEtcd(config: EtcdConfig, { clock, log, ...options }: OpenStoreOptio
       log.info('Reloaded the client certificate for etcd');
       return undefined;
     },
-    onError: (error) => log.error({ error }, 'Kept the old client certificate for etcd: the new files cannot be used'),
+    onError: (error) =>
+      log.error({ error }, 'Could not reload the client certificate for etcd; still using the previous one'),
   });
   return {
     store,
@@ -127,7 +137,7 @@ function openEtcd(config: EtcdConfig, { clock, log, ...options }: OpenStoreOptio
     outdated: () => findOutdated(store.members),
     size: () => undefined,
     dump: () => {
-      throw new TypeError('Cannot dump the store: it is not in this process');
+      throw new TypeError('Cannot dump the store: only the in-memory store supports this');
     },
     reopenFiles: () => following.runNow(),
     close: async () => {
@@ -139,17 +149,18 @@ function openEtcd(config: EtcdConfig, { clock, log, ...options }: OpenStoreOptio
 
 async function maintain(maintenance: EtcdMaintenance, log: Logger): Promise<MaintenanceReport> {
   const report = await maintenance.run();
-  const { alarms, failed, isLeftToOthers, ...done } = report;
+  const { alarms, failed, isNewlyDenied, ...done } = report;
   if (alarms.length > 0) log.error({ alarms, ...done }, 'etcd has raised an alarm');
-  if (failed.length > 0) log.warn({ failed }, 'Members of etcd failed');
-  if (isLeftToOthers) log.info('Left compaction and defragmentation to who runs etcd: this client may not do it');
+  if (failed.length > 0) log.warn({ failed }, 'Some etcd members failed during maintenance');
+  if (isNewlyDenied)
+    log.info('Skipping etcd compaction and defragmentation: permission denied. The etcd operator must run them');
   if (done.defragmented.length > 0) log.info(done, 'Defragmented etcd');
   else log.debug(done, 'Maintained etcd');
   return report;
 }
 
-/** @returns undefined when no member could be measured */
-export function spaceOf(
+/** Derives the store's space usage from a maintenance report. Returns undefined if no member could be measured. */
+export function summariseSpace(
   { databaseBytes, usedBytes, alarms, disarmed }: MaintenanceReport,
   quotaBytes: number,
 ): StoreSpace | undefined {
@@ -157,7 +168,7 @@ export function spaceOf(
   return { databaseBytes, usedBytes, quotaBytes, isFull: alarms.includes('Nospace') && disarmed === 0 };
 }
 
-/** A defragmentation cannot be called back; a process that stops does not wait for it. */
+/** Stops waiting when the signal aborts. A defragmentation cannot be cancelled, and shutdown must not wait for it. */
 function untilAborted(work: Promise<undefined>, signal: AbortSignal): Promise<undefined> {
   const { promise, resolve } = Promise.withResolvers<undefined>();
   signal.addEventListener('abort', () => resolve(undefined), { once: true });

@@ -1,5 +1,6 @@
 /**
- * Asks the store again at the start of a server: etcd may be slow, electing a leader, or starting itself. It does not wait for what only a person can correct.
+ * Retries the first store read at startup, because etcd may be slow, electing a leader or still starting. Errors that
+ * need an operator to fix them fail immediately.
  * @module
  */
 import { setTimeout as pause } from 'node:timers/promises';
@@ -8,30 +9,33 @@ import type { Logger } from 'pino';
 
 export interface WaitForStoreOptions {
   readonly log: Logger;
-  /** Ends the waiting at the next pause. */
+  /** Cancels the wait before the next attempt. */
   readonly signal?: AbortSignal | undefined;
-  /** Default 40 s: the process says why it ends before the chart's livenessProbe ends it. */
-  readonly mostMilliseconds?: number | undefined;
+  /** Defaults to 40 s, so that the process reports the error before the chart's liveness probe kills it. */
+  readonly timeoutMilliseconds?: number | undefined;
 }
 
-const waitMilliseconds = 40_000;
+const defaultTimeoutMilliseconds = 40_000;
 const pauseMilliseconds = 500;
-/** Why a store does not answer now and may do so soon. */
-const passing: readonly unknown[] = ['store_failed', 'store_overloaded', 'store_timeout', 'store_unreachable'];
+/** The failure reasons that may resolve by themselves. */
+const transientReasons: readonly unknown[] = ['store_failed', 'store_overloaded', 'store_timeout', 'store_unreachable'];
 
-/** What `read` gives, once the store answers. @throws its last error, AbortError */
+/**
+ * Retries `read` until the store responds, and returns its result.
+ * @throws The last error if it is permanent or the timeout has passed, or AbortError if the wait is cancelled.
+ */
 export async function waitForStore<T>(
   read: () => Promise<T>,
-  { log, signal, mostMilliseconds = waitMilliseconds }: WaitForStoreOptions,
+  { log, signal, timeoutMilliseconds = defaultTimeoutMilliseconds }: WaitForStoreOptions,
 ): Promise<T> {
   const startedAt = performance.now();
-  for (let isTold = false; ; isTold = true) {
+  for (let hasLogged = false; ; hasLogged = true) {
     try {
       return await read();
     } catch (error) {
-      const isPassing = isProblemError(error) && passing.includes(error.reason);
-      if (!isPassing || performance.now() - startedAt >= mostMilliseconds) throw error;
-      if (!isTold) log.warn({ error, mostMilliseconds }, 'Got no answer from etcd, and asks again until it comes');
+      const isTransient = isProblemError(error) && transientReasons.includes(error.reason);
+      if (!isTransient || performance.now() - startedAt >= timeoutMilliseconds) throw error;
+      if (!hasLogged) log.warn({ error, mostMilliseconds: timeoutMilliseconds }, 'Got no answer from etcd; retrying');
     }
     await pause(pauseMilliseconds, undefined, { signal });
   }

@@ -84,7 +84,7 @@ test('what a replica left when it lost everything is covered by the next one, an
   cleanUp.defer(() => second.close());
   expect((await giveShare(second, admins[0]!)).status).toBe(200);
   const isCovered = () =>
-    second.logged.some((line) => line.includes('Covered the last records of replicas that ended'));
+    second.logged.some((line) => line.includes('Checkpointed the audit records of stopped replicas'));
   const end = performance.now() + 30_000;
   while (!isCovered() && performance.now() < end) await pause(20);
   expect(isCovered()).toBe(true);

@@ -1,4 +1,7 @@
-/** A store that strikes the first transaction of a run: by the proxy before it, or by itself. @module */
+/**
+ * A store wrapper that lets a test inject a fault just before the next transaction.
+ * @module
+ */
 import type {
   CallOptions,
   RangeRequest,
@@ -10,15 +13,15 @@ import type {
 
 export class ArmingStore implements Store {
   readonly #inner: Store;
-  #strike: (() => void) | undefined;
+  #injectFault: (() => void) | undefined;
 
   constructor(inner: Store) {
     this.#inner = inner;
   }
 
-  /** To be called right before the next transaction is sent. */
-  beforeNextTransaction(strike: () => void): void {
-    this.#strike = strike;
+  /** Registers a function to call once, just before the next transaction is sent. */
+  beforeNextTransaction(injectFault: () => void): void {
+    this.#injectFault = injectFault;
   }
 
   range(request: RangeRequest, options?: CallOptions): Promise<RangeResponse> {
@@ -26,8 +29,8 @@ export class ArmingStore implements Store {
   }
 
   transact(transaction: Transaction, options?: CallOptions): Promise<TransactionResponse> {
-    this.#strike?.();
-    this.#strike = undefined;
+    this.#injectFault?.();
+    this.#injectFault = undefined;
     return this.#inner.transact(transaction, options);
   }
 }

@@ -1,15 +1,23 @@
-/** A TCP proxy before an etcd without TLS, for tests: it loses, holds back or delays exactly one message. @module */
+/**
+ * A TCP proxy for tests that sits in front of a plaintext etcd and drops or delays exactly one message.
+ * @module
+ */
 import { once } from 'node:events';
 import { connect, createServer, type AddressInfo, type Server, type Socket } from 'node:net';
 
 /**
- * `drop_answer`: the next answer is lost with its connection. `hold_answer`: it waits for `release`, as do all behind it.
- * `hold_request`: the next request is kept until `release`, its connection is cut at once: it arrives when nobody waits for it.
+ * The faults that the proxy can inject.
+ * - `drop_answer` drops the next response and closes its connection.
+ * - `hold_answer` delays the next response, and all later ones, until `release()`.
+ * - `hold_request` closes the client's connection and delivers the request only on `release()`.
  */
 export const proxyFaults = ['drop_answer', 'hold_answer', 'hold_request'] as const;
 export type ProxyFault = (typeof proxyFaults)[number];
 
-/** Bytes before the first frame of a client. @source RFC 9113 §3.4 */
+/**
+ * The length of the HTTP/2 preface that a client sends before its first frame.
+ * @source RFC 9113 §3.4
+ */
 const clientPrefaceBytes = 24;
 const frameHeaderBytes = 9;
 /** Frame types that belong to a call: DATA and HEADERS. @source RFC 9113 §6 */
@@ -40,19 +48,19 @@ export class ByteProxy {
     return `http://127.0.0.1:${(this.#server.address() as AddressInfo).port}`;
   }
 
-  /** Faults that have struck. */
+  /** The number of faults injected so far. */
   get hits(): number {
     return this.#hits;
   }
 
-  /** The next message of that direction is struck. */
+  /** Applies a fault to the next request or response, depending on the fault. */
   arm(fault: ProxyFault): void {
     this.#armed = fault;
   }
 
-  /** Lets everything that is held arrive, and waits until what arrived at etcd has been answered. */
+  /** Delivers all held messages, and waits until etcd has responded to the held requests. */
   async release(): Promise<void> {
-    for (const goOn of this.#held.splice(0)) await goOn();
+    for (const deliver of this.#held.splice(0)) await deliver();
   }
 
   async close(): Promise<void> {
@@ -127,7 +135,10 @@ export class ByteProxy {
   }
 }
 
-/** Cuts a stream of bytes into frames. @param preface - bytes before the first, passed on with it */
+/**
+ * Splits a byte stream into HTTP/2 frames.
+ * @param preface - The number of bytes before the first frame. They are passed on together with that frame.
+ */
 function splitFrames(
   preface: number,
   take: (frame: Buffer, type: number, flags: number) => void,

@@ -1,4 +1,8 @@
-/** Real etcd servers on loopback for tests: built once from its Go module, started on free ports, ended by their process id. @module */
+/**
+ * Runs real etcd servers on loopback for tests. etcd is built once from its Go module, started on free ports, and
+ * stopped by process ID.
+ * @module
+ */
 import { spawn, spawnSync, type ChildProcess } from 'node:child_process';
 import { randomInt } from 'node:crypto';
 import { once } from 'node:events';
@@ -11,19 +15,19 @@ import { certificatePem, createSelfSignedCertificate, generateSigningKey } from 
 import { connectMember, type EtcdCredentials } from '../etcd-member.ts';
 
 const buildScript = new URL('../../../../../tools/etcd/build.sh', import.meta.url).pathname;
-/** The first build on a machine fetches some 60 modules. */
+/** The timeout for building etcd. The first build on a machine downloads about 60 modules. */
 export const buildMilliseconds = 420_000;
 const readyMilliseconds = 20_000;
 const [firstPort, lastPort] = [16_000, 32_000];
 
-/** Path of the program, built if it is not there. */
+/** Returns the path of the etcd binary, and builds it if necessary. */
 export function etcdProgram(): string {
   const { status, stdout, stderr } = spawnSync(buildScript, { encoding: 'utf8', timeout: buildMilliseconds });
   if (status !== 0) throw new Error(`Cannot build etcd: ${stderr}`);
   return stdout.trim();
 }
 
-/** A key and a certificate that speaks for itself. Shape: PEM. */
+/** A self-signed certificate and its private key, as PEM. */
 export interface TestCertificate {
   readonly certificate: string;
   readonly key: string;
@@ -35,7 +39,7 @@ export function createCertificate(hosts: readonly string[] = [], commonName = 'e
   const der = createSelfSignedCertificate({
     key,
     commonName,
-    // Also good for a server whose clock is years behind.
+    // Start in 1970, so that the certificate is valid even for a server whose clock is years behind.
     notBeforeSeconds: 0,
     notAfterSeconds: now + 86_400,
     hosts,
@@ -44,29 +48,31 @@ export function createCertificate(hosts: readonly string[] = [], commonName = 'e
 }
 
 export interface EtcdServerOptions {
-  /** Default true: TLS, and only for the one client certificate. */
+  /** Whether to require mutual TLS. Defaults to true. */
   readonly isSecure?: boolean;
   readonly quotaBackendBytes?: number;
-  /** Client certificates that the server trusts. Default 1. */
+  /** The number of client certificates to create and trust. Defaults to 1. */
   readonly clients?: number;
-  /** Default false: what is acknowledged survives the process, as the kernel has it, and no test waits for a disk. True: also the machine. */
+  /**
+   * Whether etcd calls fsync. Defaults to false, so that tests do not wait for the disk. Acknowledged writes then
+   * survive a process crash, but not a machine crash.
+   */
   readonly isDurable?: boolean;
-  /** What one member begins with: a snapshot as `etcdctl snapshot save` writes it. Default: nothing. */
+  /** The path of an `etcdctl snapshot save` file to restore into a single member. By default, etcd starts empty. */
   readonly snapshot?: string;
 }
 
-/** Ports of one member. */
 interface Ports {
   readonly client: number;
   readonly peer: number;
 }
 
-/** One member: it can be killed, stopped, and started again on what it had stored. */
+/** One etcd member, which tests can kill, pause, and restart with its data intact. */
 export class EtcdServer {
   readonly endpoint: string;
   readonly port: number;
   readonly credentials: EtcdCredentials | undefined;
-  /** Of all its clients. */
+  /** The credentials of every client that was created for the server. */
   readonly allCredentials: readonly EtcdCredentials[];
   readonly #folder: string;
   readonly #arguments: readonly string[];
@@ -77,7 +83,7 @@ export class EtcdServer {
     ports: Ports,
     cluster: string,
     certificates: Certificates | undefined,
-    o: EtcdServerOptions,
+    options: EtcdServerOptions,
   ) {
     this.#folder = mkdtempSync(join(tmpdir(), 'letterlock-etcd-'));
     const scheme = certificates === undefined ? 'http' : 'https';
@@ -97,19 +103,19 @@ export class EtcdServer {
       `--initial-cluster=${cluster}`,
       '--enable-grpc-gateway=false',
       '--log-level=warn',
-      ...(o.quotaBackendBytes === undefined ? [] : [`--quota-backend-bytes=${o.quotaBackendBytes}`]),
-      ...(o.isDurable === true ? [] : ['--unsafe-no-fsync']),
+      ...(options.quotaBackendBytes === undefined ? [] : [`--quota-backend-bytes=${options.quotaBackendBytes}`]),
+      ...(options.isDurable === true ? [] : ['--unsafe-no-fsync']),
       ...this.#tlsArguments(certificates),
     ];
   }
 
-  /** One member alone. */
+  /** Starts a cluster with a single member. */
   static async start(options: EtcdServerOptions = {}): Promise<EtcdServer> {
     const [server] = await EtcdServer.startCluster(1, options);
     return server!;
   }
 
-  /** Members of one cluster, all with the same client certificate. */
+  /** Starts a cluster whose members all trust the same client certificates. */
   static async startCluster(count: number, options: EtcdServerOptions = {}): Promise<readonly EtcdServer[]> {
     const ports: Ports[] = [];
     for (let index = 0; index < count; index += 1) ports.push({ client: await freePort(), peer: await freePort() });
@@ -127,7 +133,7 @@ export class EtcdServer {
     }
   }
 
-  /** Ends it as a power failure would. */
+  /** Kills the process with SIGKILL and waits for it to exit. */
   async kill(): Promise<void> {
     const child = this.#process;
     if (child === undefined) return;
@@ -137,19 +143,25 @@ export class EtcdServer {
     await exited;
   }
 
-  /** From the next start on it trusts these clients only. */
+  /** Trusts only these clients after the next restart. */
   trustOnly(...clients: readonly EtcdCredentials[]): void {
     writeFileSync(join(this.#folder, 'clients.crt'), trusted(clients));
   }
 
-  /** Starts it again on its data. @param as - who asks whether it is there */
+  /**
+   * Restarts the member with its existing data.
+   * @param as - The credentials to use for the readiness check.
+   */
   async restart(as = this.credentials): Promise<void> {
     await this.kill();
     this.#spawn();
     await this.#ready(as);
   }
 
-  /** Lets it hang, with its connections open. On a busy machine it answers some more calls before the signal comes to it. */
+  /**
+   * Freezes the process with its connections open. It waits until every thread has stopped, because on a busy machine
+   * etcd can serve a few more calls before the signal arrives.
+   */
   async pause(): Promise<void> {
     const tasks = `/proc/${this.#process!.pid}/task`;
     this.#process!.kill('SIGSTOP');
@@ -161,11 +173,11 @@ export class EtcdServer {
     this.#process?.kill('SIGCONT');
   }
 
-  /** The bytes of its files: of `wal`, the log of all writes, or of `snap`, the database. */
+  /** Returns the raw contents of the write-ahead log (`wal`) or of the database files (`snap`). */
   stored(what: 'wal' | 'snap'): Buffer {
     const folder = join(this.#folder, 'data', 'member', what);
     const files = readdirSync(folder).map((name) => readFileSync(join(folder, name)));
-    // A log is made as long as it may become: what is not written yet is zeros.
+    // WAL files are preallocated with zeros, so cut off the unused part.
     const ends = files.map((file) => (what === 'wal' ? file.indexOf(Buffer.alloc(65_536)) : -1));
     return Buffer.concat(files.map((file, index) => (ends[index] === -1 ? file : file.subarray(0, ends[index]))));
   }
@@ -238,7 +250,7 @@ function createCertificates(clients: number): Certificates {
   const server = createCertificate(['localhost', '127.0.0.1']);
   return {
     server,
-    // Their names are those of etcd's users, once its authentication is on.
+    // The common names become etcd user names when authentication is enabled.
     clients: Array.from({ length: clients }, (_, index) => ({
       ca: server.certificate,
       ...createCertificate([], `client-${index}`),
@@ -250,7 +262,10 @@ function trusted(clients: readonly EtcdCredentials[]): string {
   return clients.map(({ certificate }) => certificate).join('');
 }
 
-/** A port that is free. It lies below those that the system gives to connections, so that none takes it before it is used, or in a pause. */
+/**
+ * Finds a free port below the ephemeral range, so that no outgoing connection can take it before the server starts or
+ * while it restarts.
+ */
 export async function freePort(): Promise<number> {
   for (;;) {
     const server = createServer();

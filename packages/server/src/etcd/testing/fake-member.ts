@@ -1,13 +1,16 @@
-/** A member of an etcd cluster in memory, for tests of what is decided about members. @module */
+/**
+ * An in-memory etcd member for tests of the maintenance logic.
+ * @module
+ */
 import type { IRangeRequest, IRangeResponse, ITxnRequest, ITxnResponse } from 'etcd3';
 import type { EtcdMember, MemberStatus } from '../etcd-member.ts';
 
-/** What members of one cluster share. */
+/** The state that the members of one cluster share. */
 export class FakeCluster {
   revision = 1;
   compactedTo = 0;
   alarms: { readonly memberID: string; readonly alarm: string }[] = [];
-  /** The records that maintenance keeps, by key. */
+  /** The records that track maintenance turns, by key. */
   readonly turns = new Map<string, { readonly value: Buffer; readonly revision: number }>();
 }
 
@@ -18,7 +21,7 @@ export class FakeMember implements EtcdMember {
   usedBytes = 1000;
   version = '3.6.16';
   countsNestedWrites = true;
-  isAway = false;
+  isUnavailable = false;
   isClosed = false;
   readonly calls: string[] = [];
 
@@ -28,7 +31,7 @@ export class FakeMember implements EtcdMember {
   }
 
   async range({ key }: IRangeRequest): Promise<IRangeResponse> {
-    this.#answer('range');
+    this.#recordCall('range');
     const { turns, revision } = this.#cluster;
     const turn = turns.get(String(key));
     const kvs = turn === undefined ? [] : [{ value: turn.value, mod_revision: String(turn.revision) }];
@@ -36,7 +39,7 @@ export class FakeMember implements EtcdMember {
   }
 
   async transact({ compare = [], success = [] }: ITxnRequest): Promise<ITxnResponse> {
-    this.#answer('transact');
+    this.#recordCall('transact');
     const cluster = this.#cluster;
     const key = String(compare[0]?.key);
     const succeeded = String(cluster.turns.get(key)?.revision ?? 0) === String(compare[0]?.mod_revision);
@@ -48,7 +51,7 @@ export class FakeMember implements EtcdMember {
   }
 
   async compact(revision: number, { isPhysical } = { isPhysical: false }): Promise<void> {
-    this.#answer(`compact ${revision}${isPhysical ? ' physically' : ''}`);
+    this.#recordCall(`compact ${revision}${isPhysical ? ' physically' : ''}`);
     if (revision <= this.#cluster.compactedTo) {
       throw new Error('11 OUT_OF_RANGE: etcdserver: mvcc: required revision has been compacted');
     }
@@ -56,7 +59,7 @@ export class FakeMember implements EtcdMember {
   }
 
   async status(): Promise<MemberStatus> {
-    this.#answer('status');
+    this.#recordCall('status');
     return {
       revision: String(this.#cluster.revision),
       databaseBytes: String(this.databaseBytes),
@@ -65,17 +68,17 @@ export class FakeMember implements EtcdMember {
   }
 
   async defragment(): Promise<void> {
-    this.#answer('defragment');
+    this.#recordCall('defragment');
     this.databaseBytes = this.usedBytes;
   }
 
   async alarms(): Promise<readonly { readonly memberID: string; readonly alarm: string }[]> {
-    this.#answer('alarms');
+    this.#recordCall('alarms');
     return this.#cluster.alarms;
   }
 
   async disarm({ memberID }: { readonly memberID: string }): Promise<void> {
-    this.#answer('disarm');
+    this.#recordCall('disarm');
     this.#cluster.alarms = this.#cluster.alarms.filter((alarm) => alarm.memberID !== memberID);
   }
 
@@ -87,8 +90,8 @@ export class FakeMember implements EtcdMember {
     this.isClosed = true;
   }
 
-  #answer(call: string): void {
-    if (this.isAway) throw new Error('14 UNAVAILABLE: No connection established');
+  #recordCall(call: string): void {
+    if (this.isUnavailable) throw new Error('14 UNAVAILABLE: No connection established');
     this.calls.push(call);
   }
 }

@@ -1,4 +1,8 @@
-/** Every kind of write that somebody is told of, each as one call on something of its own that is ready for it. @module */
+/**
+ * Lists every kind of write whose outcome is reported to a caller, each with its own fixture, for fault injection
+ * tests.
+ * @module
+ */
 import { randomBytes, randomUUID } from 'node:crypto';
 import { SecondFactor, TokenWriters, type AuditAct, type AuditTrail, type Store } from '@letterlock/core';
 import {
@@ -18,19 +22,22 @@ import {
 import { createKeyset, shareAcknowledgement, verifyKeyset } from '@letterlock/crypto';
 import { ArmingStore } from './arming-store.ts';
 
-/** Something that is ready for one write. */
+/** A prepared write that has not run yet. */
 interface Ready {
-  /** As the audit record of the write names it; no other write has the same. Where all write one object: the request's id. */
+  /** The unique object name in the write's audit record, or the request ID if all writes change the same object. */
   readonly object: string;
-  /** The write. @throws ProblemError as clients see it */
+  /**
+   * Performs the write.
+   * @throws ProblemError, as a client would receive it.
+   */
   readonly write: () => Promise<unknown>;
 }
 
-/** One process upon a store. */
+/** The state of one server process on a store. */
 interface World {
   readonly audit: AuditTrail;
   readonly prepare: () => Promise<Ready>;
-  /** Makes the trail readable after the last write. Default: it always is. */
+  /** Makes the audit trail readable again after the last write. Omitted if it is always readable. */
   readonly reopen?: () => Promise<void>;
 }
 
@@ -40,19 +47,19 @@ export interface WriteKind {
   readonly open: (store: Store) => World | Promise<World>;
 }
 
-/** A world of its own for each kind: its keys lie below a prefix that no other world uses. */
+/** The fixture for one kind of write. Its keys are under a prefix that no other fixture uses. */
 export interface WritesWorld extends World {
   readonly store: ArmingStore;
 }
 
-export async function makeWorld({ open }: WriteKind, inner: Store): Promise<WritesWorld> {
+export async function createWorld({ open }: WriteKind, inner: Store): Promise<WritesWorld> {
   const store = new ArmingStore(inner);
   return { ...(await open(store)), store };
 }
 
 type Write = Ready['write'];
 
-/** @param prepare - is given a wrap that is made, and not stored yet */
+/** @param prepare - Receives a wrap that has been created but not stored. */
 function wrapKind(
   name: string,
   act: AuditAct,
@@ -73,7 +80,10 @@ function wrapKind(
   };
 }
 
-/** @param ver - the version that is written to or read. @param prepare - is given a path of its own, without any version */
+/**
+ * @param ver - The version to write or read.
+ * @param prepare - Receives a fresh path that has no versions.
+ */
 function secretKind(
   name: string,
   act: AuditAct,
@@ -95,7 +105,7 @@ function secretKind(
   };
 }
 
-/** @param prepare - says whom the record is about, as well */
+/** @param prepare - Returns the write and the object that its audit record names. */
 function registryKind(act: AuditAct, prepare: (fixture: RegistryFixture) => Promise<Ready> | Ready): WriteKind {
   return {
     name: act.replace('.', ': '),
@@ -122,7 +132,7 @@ async function grantReady(fixture: RegistryFixture, op: 'grant.put' | 'grant.del
   return { object: `grant/${who}`, write: () => ledger.applyOnce(once, take) };
 }
 
-/** @param prepare - is given the one installation of all writes, unsealed, and the id that the write's request must have */
+/** @param prepare - Receives the shared, unsealed installation and the request ID that the write must use. */
 function installationKind(
   act: 'share.ack' | 'peer_unseal.set' | 'images.set' | 'seal',
   prepare: (world: SealWorld, requestId: string) => Promise<Write>,
@@ -146,7 +156,7 @@ function installationKind(
   };
 }
 
-/** @param prepare - says which pod the record is about, as well */
+/** @param prepare - Returns the write and the pod that its audit record names. */
 function workloadKind(act: 'workload.enrol' | 'workload.token', prepare: (world: WorkloadsWorld) => Ready): WriteKind {
   return {
     name: act.replace('.', ': '),
