@@ -106,6 +106,11 @@ export class Output {
   warn(text: string): void {
     if (this.#told.has(text)) return;
     this.#told.add(text);
+    this.warnEachTime(text);
+  }
+
+  /** Prints a warning without remembering it, for a command that runs for months and names many pods. */
+  warnEachTime(text: string): void {
     this.#writeNote(`letterlock: Warning: ${escapeForTerminal(text)}\n`);
   }
 

@@ -1,5 +1,7 @@
 /**
- * Keeps one binding: looks which pods wait, makes sure of each, and passes on the keys that it waits for. Any number of keepers may do the same at once.
+ * Serves the pods of one binding. The service only says which pods are waiting. The keeper verifies each pod through
+ * the API server, and then passes it the keys and the delivery plan. Any number of keepers may do this at once.
+ * @mutated
  * @module
  */
 import {
@@ -10,179 +12,265 @@ import {
   type KeyRequest,
   type LetterlockClient,
 } from '@letterlock/client';
-import { isProblemError } from '@letterlock/protocol';
+import { buildDeliveryPlan, isProblemError } from '@letterlock/protocol';
+import { FileKeyCache } from './file-key-cache.ts';
 import { KeeperError } from './keeper-error.ts';
-import { isKeptBy, isWriterListed, type Loose, type Refusal, type Witness } from './verification/index.ts';
+import { isSameGeneration, KeptBindingReader } from './kept-binding-reader.ts';
+import { Limiter } from './limiter.ts';
+import { isWriterListed, listOf, looseOf, type Loose, type Refusal, type Witness } from './verification/index.ts';
 
-export type KeeperEvent = { readonly request: KeyRequest } & (
-  { readonly passed: readonly { readonly name: string; readonly ver: number }[] } | { readonly refused: Refusal }
+/** Why a pod did not get everything that it waits for. */
+type Obstacle =
+  /** The pod or a secret failed a check. The service is told, and shows the reason in the pod's status. */
+  | ({ readonly event: 'refused' } & Refusal)
+  /** The pod trusts other keepers only. One of them may serve it, so the service is not told. */
+  | { readonly event: 'skipped'; readonly says: string }
+  | { readonly event: 'failed'; readonly error: unknown };
+
+/** Something that happened to one pod. `plan` is the generation of the binding whose plan was signed. */
+export type PodEvent = { readonly request: KeyRequest } & (
+  | Obstacle
+  | {
+      readonly event: 'passed';
+      readonly secrets: readonly { readonly name: string; readonly ver: number }[];
+      readonly plan: number | undefined;
+    }
+  | { readonly event: 'warning'; readonly says: string }
 );
 
 export interface BindingKeeperOptions {
   readonly client: Pick<LetterlockClient, 'keyRequests' | 'readFileKey' | 'passKeys' | 'refuseKeys'>;
   readonly place: BindingPlace;
   readonly keeperId: string;
-  /** Undefined: the service is believed. */
+  /** Without a witness, the keeper trusts the service about pods and writers, and signs no plans. */
   readonly witness: Witness | undefined;
-  readonly tell: (event: KeeperEvent) => void;
-  /** On a clock that cannot step back. */
+  readonly report: (event: PodEvent) => void;
+  /** A monotonic clock. */
   readonly milliseconds: () => number;
   readonly signal?: AbortSignal | undefined;
 }
 
-/** A pod that was refused, by its uid and key. */
-interface Waiting {
-  readonly reason: string;
-  readonly failures: number;
-  readonly untilMilliseconds: number;
+/** The latest attempt to serve an agent whose request is still open. */
+interface Attempt {
+  /** What the agent was waiting for. A request for something else is served without a pause. */
+  readonly wanted: string;
+  readonly outcome: string;
+  /** How many attempts in a row had this outcome. */
+  readonly count: number;
+  readonly retryAtMilliseconds: number;
 }
 
-const podsAtOnce = 8;
+/** The service lists at most 100 pods for keys and 100 for plans, so only a misbehaving one reaches this limit. */
+const maxPodsInProgress = 256;
+const maxConcurrentDeliveries = 8;
+const maxWarnedPods = 10_000;
 const firstPauseMilliseconds = 250;
-const longestPauseMilliseconds = 30_000;
+const maxPauseMilliseconds = { transient: 5000, lasting: 30_000 } as const;
+/** How often a keeper with no waiting pods confirms that the binding still lists it. */
+const recheckMilliseconds = 30_000;
 
-export class BindingKeeper implements Disposable {
-  readonly #o: BindingKeeperOptions;
-  /** By secret; pods that come together share one. */
-  readonly #keys = new Map<string, Promise<FileKey>>();
-  readonly #dropped: (Promise<FileKey> | undefined)[] = [];
-  readonly #waiting = new Map<string, Waiting>();
+export class BindingKeeper implements AsyncDisposable {
+  readonly #options: BindingKeeperOptions;
+  readonly #bindings: KeptBindingReader | undefined;
+  readonly #keys: FileKeyCache;
+  /** Verification is not limited, so a pod with a slow log never occupies a place that another pod needs. */
+  readonly #deliveries = new Limiter(maxConcurrentDeliveries);
+  readonly #inProgress = new Map<string, Promise<void>>();
+  readonly #attempts = new Map<string, Attempt>();
+  readonly #warnedPods = new Set<string>();
+  #recheckAtMilliseconds = Number.NEGATIVE_INFINITY;
 
   constructor(options: BindingKeeperOptions) {
-    this.#o = options;
+    const { client, place, witness, keeperId, signal } = options;
+    this.#options = options;
+    this.#bindings = witness && new KeptBindingReader(witness, place, keeperId);
+    this.#keys = new FileKeyCache((secret) => client.readFileKey({ ...place, secret }, { signal }));
   }
 
-  /** One look. @throws when the service or the cluster cannot be asked, KeeperError 'denied' if the binding does not list this keeper */
-  async look(): Promise<void> {
-    const { client, place, witness, milliseconds, signal } = this.#o;
-    const all = await client.keyRequests(place, { signal });
-    // What opens once is for its writer.
-    const requests = all.filter(({ secrets }) => secrets.length > 0);
-    this.#forget(requests);
+  /**
+   * Asks the service which pods are waiting, and starts to serve each of them. It does not wait for those pods.
+   * @throws If the service or the binding cannot be read, or the binding does not list this keeper.
+   */
+  async poll(): Promise<void> {
+    const { client, place, witness, milliseconds, signal } = this.#options;
+    // A pod that is served while the response is under way may still be listed in it.
+    const busy = new Set(this.#inProgress.keys());
+    const listed = await client.keyRequests(place, { plans: witness !== undefined, signal }).catch((error: unknown) => {
+      this.#forgetKeysExcept([]);
+      throw error;
+    });
+    // A secret that opens once is encrypted to the pod by its writer.
+    const requests = listed.filter(({ secrets, needsPlan }) => secrets.length > 0 || needsPlan === true);
+    const agents = new Set(requests.map(nameAgent));
+    for (const agent of this.#attempts.keys()) if (!agents.has(agent)) this.#attempts.delete(agent);
+    this.#forgetKeysExcept(requests);
     const now = milliseconds();
-    const due = requests.filter((request) => (this.#waiting.get(nameOf(request))?.untilMilliseconds ?? 0) <= now);
-    if (due.length === 0) return;
-    const binding = await witness?.binding(place);
-    if (witness !== undefined && !isKeptBy(binding, this.#o.keeperId)) throw notListed(place, this.#o.keeperId);
-    const next = due.values();
-    const served = await Promise.allSettled(
-      Array.from({ length: podsAtOnce }, async () => {
-        for (const request of next) await this.#serve(request, binding);
-      }),
-    );
-    this.#eraseDropped();
-    const failed = served.find((each) => each.status === 'rejected');
-    if (failed !== undefined) throw failed.reason;
-  }
-
-  [Symbol.dispose](): void {
-    this.#forget([]);
-  }
-
-  async #serve(request: KeyRequest, binding: Loose | undefined): Promise<void> {
-    const { place, witness } = this.#o;
-    try {
-      const verdict = binding && (await witness?.verify(place, binding, request, this.#o.keeperId));
-      const refusal = verdict !== undefined && 'reason' in verdict ? verdict : await this.#pass(request, binding);
-      if (refusal === undefined) this.#waiting.delete(nameOf(request));
-      else await this.#refuse(request, refusal);
-    } catch (error) {
-      if (!isProblemError(error) || !['conflict', 'not_found'].includes(error.code)) throw error;
-      // A newer version, another key of the pod, or the pod's end: the next look shows it.
-      for (const { name } of request.secrets) this.#drop(name);
+    const due = requests.filter((request) => !busy.has(nameAgent(request)) && this.#isDue(request, now));
+    if (due.length === 0 && now < this.#recheckAtMilliseconds) return;
+    this.#recheckAtMilliseconds = Number.NEGATIVE_INFINITY;
+    const binding = await this.#bindings?.read();
+    this.#recheckAtMilliseconds = now + recheckMilliseconds;
+    for (const request of due) {
+      const agent = nameAgent(request);
+      if (this.#inProgress.has(agent) || this.#inProgress.size >= maxPodsInProgress) continue;
+      this.#inProgress.set(
+        agent,
+        this.#attempt(request, binding).finally(() => this.#inProgress.delete(agent)),
+      );
     }
   }
 
-  /** Passes on what can be, and says why the rest cannot. */
-  async #pass(request: KeyRequest, binding: Loose | undefined): Promise<Refusal | undefined> {
-    const { client, place, tell, signal } = this.#o;
-    const found = await Promise.all(request.secrets.map(async (secret) => this.#keyFor(secret, binding)));
+  /** Resolves when the attempts that are in progress have finished. */
+  async settle(): Promise<void> {
+    await Promise.all(this.#inProgress.values());
+  }
+
+  /** Waits for the attempts in progress, and erases all keys. */
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.settle();
+    this.#forgetKeysExcept([]);
+  }
+
+  #isDue(request: KeyRequest, now: number): boolean {
+    const attempt = this.#attempts.get(nameAgent(request));
+    return attempt?.wanted !== describeWanted(request) || attempt.retryAtMilliseconds <= now;
+  }
+
+  /** Serves one pod, and records the outcome. It never rejects, so one pod cannot affect another. */
+  async #attempt(request: KeyRequest, binding: Loose | undefined): Promise<void> {
+    const { client, place, report, milliseconds, signal } = this.#options;
+    const obstacle = await this.#serve(request, binding).catch((error: unknown): Obstacle => ({
+      event: 'failed',
+      error,
+    }));
+    if (signal?.aborted === true) return;
+    const outcome = obstacle?.event === 'refused' ? obstacle.reason : (obstacle?.event ?? 'served');
+    const previous = this.#attempts.get(nameAgent(request));
+    const count = previous?.outcome === outcome ? previous.count + 1 : 1;
+    const maxPause = maxPauseMilliseconds[outcome === 'failed' || outcome === 'served' ? 'transient' : 'lasting'];
+    const retryAtMilliseconds = milliseconds() + Math.min(firstPauseMilliseconds * 2 ** count, maxPause);
+    this.#attempts.set(nameAgent(request), { wanted: describeWanted(request), outcome, count, retryAtMilliseconds });
+    // The first failure is not reported, because the kubelet publishes a new pod's status and log a moment late.
+    if (obstacle === undefined || count < 2) return;
+    if (count === 2) report({ request, ...obstacle });
+    if (obstacle.event !== 'refused') return;
+    // The refusal is repeated with every attempt, which also makes up for a call that fails here.
+    await this.#deliveries
+      .run(() => client.refuseKeys({ ...place, to: request, reason: obstacle.reason, signal }))
+      .catch(() => undefined);
+  }
+
+  async #serve(request: KeyRequest, binding: Loose | undefined): Promise<Obstacle | undefined> {
+    const { place, witness, keeperId } = this.#options;
+    if (witness === undefined || binding === undefined) {
+      return this.#deliveries.run(() => this.#deliver(request, undefined, false));
+    }
+    const pod = await witness.verify(place, binding, request, keeperId).catch(refuseUnreadablePod);
+    if ('reason' in pod) return { event: 'refused', ...pod };
+    if (!pod.trustsSigner) {
+      const says = `it trusts only ${pod.trustedKeepers?.join(', ')}, and this keeper's key is ${keeperId}. Correct letterlock.dev/keepers in its template, or recreate the pod if this keeper was added after it started`;
+      return { event: 'skipped', says };
+    }
+    this.#warnOnce(request, pod.warnings);
+    return this.#deliveries.run(async () => {
+      // Verification can take many seconds. If the binding changed meanwhile, the next attempt verifies the pod again.
+      if (!isSameGeneration(await this.#bindings!.read(), binding)) return undefined;
+      return this.#deliver(request, binding, pod.understandsPlans);
+    });
+  }
+
+  /**
+   * Passes every key that may be passed, and returns the refusal of the first one that may not.
+   * @param withPlan - Comes from the agent's log and never from the service, which could otherwise switch plans off.
+   */
+  async #deliver(request: KeyRequest, binding: Loose | undefined, withPlan: boolean): Promise<Obstacle | undefined> {
+    const { client, place, report, signal } = this.#options;
+    const plan = withPlan ? buildDeliveryPlan(binding) : undefined;
+    const found = await Promise.all(request.secrets.map((secret) => this.#openKey(secret, binding)));
     const keys = found.filter((each): each is FileKey => 'bytes' in each);
-    if (keys.length > 0) {
-      await client.passKeys({ ...place, to: request, keys, signal });
-      tell({ request, passed: keys.map(({ secret, ver }) => ({ name: secret, ver })) });
+    if (keys.length > 0 || (plan !== undefined && request.needsPlan === true)) {
+      try {
+        await client.passKeys({ ...place, to: request, keys, ...(plan === undefined ? {} : { plan }), signal });
+      } catch (error) {
+        if (!isProblemError(error) || !['conflict', 'not_found'].includes(error.code)) throw error;
+        // The version or the pod's key was replaced, or the pod is gone. The next poll shows the new state.
+        for (const { secret } of keys) this.#keys.evict(secret);
+        return undefined;
+      }
+      const secrets = keys.map(({ secret, ver }) => ({ name: secret, ver }));
+      report({ request, event: 'passed', secrets, plan: plan?.generation });
     }
-    return found.find((each): each is Refusal => 'reason' in each);
+    const refusal = found.find((each): each is Refusal => 'reason' in each);
+    return refusal && { event: 'refused', ...refusal };
   }
 
-  async #keyFor({ name, ver }: KeyRequest['secrets'][number], binding: Loose | undefined): Promise<FileKey | Refusal> {
+  async #openKey({ name, ver }: KeyRequest['secrets'][number], binding: Loose | undefined): Promise<FileKey | Refusal> {
+    if (binding !== undefined && !hasVersionedSecret(binding, name)) {
+      return {
+        reason: 'not_opened',
+        says: `the binding in the cluster does not list ${name} as a secret with versions`,
+      };
+    }
     try {
-      const kept = await this.#keys.get(name);
-      if (kept !== undefined && kept.ver < ver) this.#drop(name);
-      const key = await this.#read(name);
-      const writer = { id: key.header.wrt, at: key.header.iat };
-      if (binding === undefined || isWriterListed(binding, name, writer)) return key;
-      return { reason: 'writer_not_listed', says: `the binding lists nobody who can have written ${name}` };
+      const key = await this.#keys.get(name, ver);
+      if (binding === undefined || isWriterListed(binding, name, { id: key.header.wrt, at: key.header.iat }))
+        return key;
+      const says = `version ${key.ver} of ${name} was written by ${key.header.wrt}, which the binding does not allow`;
+      return { reason: 'writer_not_listed', says };
     } catch (error) {
-      this.#drop(name);
-      return refusalOf(name, error);
+      return refuseUnopenedSecret(name, error);
     }
   }
 
-  #read(secret: string): Promise<FileKey> {
-    const { client, place, signal } = this.#o;
-    const known = this.#keys.get(secret);
-    if (known !== undefined) return known;
-    const reading = client.readFileKey({ ...place, secret }, { signal });
-    this.#keys.set(secret, reading);
-    return reading;
+  #warnOnce(request: KeyRequest, warnings: readonly string[]): void {
+    if (warnings.length === 0 || this.#warnedPods.has(request.pod.uid)) return;
+    this.#warnedPods.add(request.pod.uid);
+    const [oldest] = this.#warnedPods;
+    if (this.#warnedPods.size > maxWarnedPods) this.#warnedPods.delete(oldest!);
+    for (const says of warnings) this.#options.report({ request, event: 'warning', says });
   }
 
-  /** Says so at the second time: a moment after its start a pod may not be all that it will be. */
-  async #refuse(request: KeyRequest, refusal: Refusal): Promise<void> {
-    const { client, place, tell, milliseconds, signal } = this.#o;
-    const name = nameOf(request);
-    const before = this.#waiting.get(name);
-    const failures = before?.reason === refusal.reason ? before.failures + 1 : 1;
-    const pause = Math.min(firstPauseMilliseconds * 2 ** failures, longestPauseMilliseconds);
-    this.#waiting.set(name, { reason: refusal.reason, failures, untilMilliseconds: milliseconds() + pause });
-    if (failures !== 2) return;
-    tell({ request, refused: refusal });
-    await client.refuseKeys({ ...place, to: request, reason: refusal.reason, signal });
-  }
-
-  /** Nobody asks for them any more. */
-  #forget(requests: readonly KeyRequest[]): void {
-    const names = new Set(requests.map(nameOf));
-    for (const name of this.#waiting.keys()) if (!names.has(name)) this.#waiting.delete(name);
-    const secrets = new Set(requests.flatMap((request) => request.secrets.map(({ name }) => name)));
-    for (const secret of this.#keys.keys()) if (!secrets.has(secret)) this.#drop(secret);
-    this.#eraseDropped();
-  }
-
-  /** Others of this look may be using it. */
-  #drop(secret: string): void {
-    this.#dropped.push(this.#keys.get(secret));
-    this.#keys.delete(secret);
-  }
-
-  #eraseDropped(): void {
-    for (const reading of this.#dropped.splice(0)) reading?.then((key) => key[Symbol.dispose]()).catch(() => undefined);
+  /** Erases the keys that no request needs. Deliveries in progress postpone this to a later poll. */
+  #forgetKeysExcept(requests: readonly KeyRequest[]): void {
+    if (!this.#deliveries.isIdle) return;
+    this.#keys.evictAllExcept(new Set(requests.flatMap(({ secrets }) => secrets.map(({ name }) => name))));
+    this.#keys.eraseEvicted();
   }
 }
 
-/** A new start of the agent has another key, and is another case. */
-const nameOf = ({ pod, keyset }: KeyRequest): string => `${pod.uid} ${keyset.id}`;
+/** A restarted agent has a new key, and is verified again. */
+function nameAgent({ pod, keyset }: KeyRequest): string {
+  return `${pod.uid} ${keyset.id}`;
+}
 
-/** What of a version that cannot be opened is no failure of the service or the network. @throws all else */
-function refusalOf(secret: string, error: unknown): Refusal {
+function describeWanted({ secrets, needsPlan }: KeyRequest): string {
+  return JSON.stringify([secrets, needsPlan]);
+}
+
+function hasVersionedSecret(binding: Loose, secret: string): boolean {
+  return listOf(looseOf(binding['spec'])['secrets']).some(({ name, opens }) => name === secret && opens !== 'Once');
+}
+
+/**
+ * Turns a failure to read a pod or its log into a refusal. The service lists refused pods last, so the pods of an
+ * unreachable node cannot fill its list.
+ */
+function refuseUnreadablePod(error: unknown): Refusal {
+  if (!(error instanceof KeeperError) || error.kind === 'usage') throw error;
+  const cause = [error.message, error.next].filter(Boolean).join('; ');
+  return { reason: 'key_not_logged', says: `its key could not be confirmed, and the keeper will retry. ${cause}` };
+}
+
+/** @throws The error itself if it is a failure of the service or the network. */
+function refuseUnopenedSecret(secret: string, error: unknown): Refusal {
   if (error instanceof IntegrityError && error.reason === 'secret_rollback') {
-    return {
-      reason: 'version_older',
-      says: `the service shows an older version of ${secret} than this keeper has seen`,
-    };
+    const says = `the service shows an older version of ${secret} than this keeper has seen`;
+    return { reason: 'version_older', says };
   }
-  const isAbsent = isProblemError(error) && ['not_found', 'gone'].includes(error.code);
-  if (isAbsent)
-    return { reason: 'not_opened', says: `${secret} is not encrypted to this keeper, or is over: write it again` };
+  if (isProblemError(error) && ['not_found', 'gone'].includes(error.code)) {
+    const says = `${secret} is not encrypted to this keeper, or has expired or been destroyed. Write it again`;
+    return { reason: 'not_opened', says };
+  }
   if (!(error instanceof IntegrityError || error instanceof MissingKeyError)) throw error;
   return { reason: 'not_opened', says: `${secret} cannot be opened: ${error.message}` };
-}
-
-function notListed({ namespace, binding }: BindingPlace, id: string): KeeperError {
-  return new KeeperError(
-    'denied',
-    `Cannot keep ${namespace}/${binding}: it does not list this key`,
-    `its spec.keepers must have {name: …, thumbprint: ${id}}`,
-  );
 }

@@ -1,8 +1,10 @@
 /** Chooses how a keeper or a waiting writer reads from the Kubernetes API server. @module */
-import { findClusterAccess, KeeperError, openClusterApi, type ReadApi } from '@letterlock/keeper';
+import { findClusterAccess, KeeperError, Limiter, openClusterApi, type ReadApi } from '@letterlock/keeper';
 import type { Context } from '../context.ts';
 import { kubectlOf, notRead, type ClusterChoice, type Kubectl } from '../kubernetes/kubectl.ts';
 import type { Environment } from '../settings.ts';
+
+const maxKubectlProcesses = 16;
 
 /** Returns whether this process runs in a pod with a ServiceAccount token, and the user has named no other cluster. */
 export function isInPod(choice: ClusterChoice, environment: Environment): boolean {
@@ -22,8 +24,9 @@ export function openApiServer(
 }
 
 function readWithKubectl(kubectl: Kubectl): ReadApi {
+  const processes = new Limiter(maxKubectlProcesses);
   return async (path) => {
-    const { isOk, stdout, stderr } = await kubectl(['get', '--raw', path]);
+    const { isOk, stdout, stderr } = await processes.run(() => kubectl(['get', '--raw', path]));
     if (isOk) return stdout;
     if (/\((?:NotFound|BadRequest)\)/.test(stderr)) return undefined;
     const { exit, message, next } = notRead(`${path} of the cluster`, stderr);

@@ -1,76 +1,105 @@
-/** The cluster as witness for a keeper, with the images of the agent that its owner names or the installed chart lists. @module */
-import { ClusterWitness, looseOf, pinsFromDigests } from '@letterlock/keeper';
-import { parse } from 'yaml';
+/** Sets up pod verification from the command line's options: the connection to the cluster, and the pinned settings. @module */
+import {
+  ClusterWitness,
+  parsePins,
+  pinsFromConfiguration,
+  pinsFromDigests,
+  withDigests,
+  type InjectionPins,
+} from '@letterlock/keeper';
 import type { Context } from '../context.ts';
-import { usage } from '../exit-status.ts';
-import { kubectlOf, read, unlessDenied, type ClusterChoice, type Kubectl } from '../kubernetes/kubectl.ts';
-import { findInstallation, serverName } from '../kubernetes/objects.ts';
+import { CommandError, usage } from '../exit-status.ts';
+import { readTextFile } from '../files/read-file.ts';
+import { readInstallation } from '../kubernetes/installation.ts';
+import { kubectlOf, type ClusterChoice, type Kubectl } from '../kubernetes/kubectl.ts';
 import { isInPod, openApiServer } from './api-server.ts';
 
 export interface WitnessChoice extends ClusterChoice {
   readonly withoutTemplate?: boolean | undefined;
+  readonly serviceNamespace?: string | undefined;
+  /** The file that holds the pinned injection settings. */
+  readonly injectionSettings?: string | undefined;
 }
 
-/** Of the verbs that keep. */
+/** An option of every command that verifies pods. */
 export const templateOption = {
   '--without-template':
-    'serve every pod that the binding selects, even one that is not as the template of a Deployment, StatefulSet, DaemonSet or Job says: then a service that somebody has taken over can have it read its secrets out',
+    'serve every pod that the binding selects, even one that differs from the template of its Deployment, StatefulSet, DaemonSet or Job; a compromised service can then make such a pod reveal its secrets',
 } as const;
 
-/** @param agentImages - digests; none: what the installed chart lists. @throws usage if nobody says which images are the agent's */
-export async function chooseWitness(
-  { environment, output, signal }: Pick<Context, 'environment' | 'output' | 'signal'>,
-  cluster: WitnessChoice,
-  agentImages: readonly string[] = [],
-): Promise<ClusterWitness> {
-  const given = checkDigests(agentImages);
-  const isOfPod = isInPod(cluster, environment);
-  if (given.length === 0 && isOfPod) {
-    throw usage(
-      'Cannot know which image is the agent’s: this ServiceAccount cannot read the installed chart',
-      'give --agent-image, as "letterlock keeper manifest" does',
-    );
-  }
-  const images = async () => (given.length > 0 ? given : installedDigests(kubectlOf(cluster)));
-  output.note(`Believes agents that run ${(await images()).join(', ')}`);
-  const { withoutTemplate } = cluster;
-  if (withoutTemplate === true) {
-    output.warn(
-      'Pods are not compared with their templates: a service that somebody has taken over can have one read its secrets out.',
-    );
-  }
-  const api = openApiServer({ environment, signal }, cluster);
-  return new ClusterWitness({ read: api, pins: async () => pinsFromDigests(await images()), withoutTemplate });
-}
-
+const maxSettingsBytes = 1024 * 1024;
 const digest = /^sha256:[0-9a-f]{64}$/;
 
-/** @throws usage for what is no digest */
-export function checkDigests(given: readonly string[]): readonly string[] {
-  if (given.every((each) => digest.test(each))) return given;
+/**
+ * @param agentImages - The trusted digests of the agent's image. They replace those of the file or the chart.
+ * @throws CommandError if no digest is known, or KeeperError if the settings file is invalid.
+ */
+export async function chooseWitness(
+  context: Pick<Context, 'environment' | 'output' | 'signal'>,
+  choice: WitnessChoice,
+  agentImages: readonly string[] = [],
+): Promise<ClusterWitness> {
+  const { environment, output } = context;
+  const { withoutTemplate, injectionSettings, serviceNamespace } = choice;
+  const digests = checkDigests(agentImages);
+  const readPins = async (): Promise<InjectionPins> => {
+    if (injectionSettings !== undefined) {
+      const text = readTextFile(injectionSettings, maxSettingsBytes, 'the injection settings');
+      return withDigests(parsePins(text), digests);
+    }
+    // A keeper's ServiceAccount may not read the chart's objects, and its image has no kubectl.
+    if (isInPod(choice, environment)) return pinsFromDigests(digests);
+    return readInstalledPins(kubectlOf(choice), digests, serviceNamespace);
+  };
+  const first = await readPins();
+  if (first.digests.length === 0) {
+    throw usage(
+      'Cannot tell which image is the agent’s: no digest is given, and none can be read from the installed chart',
+      'give it with --agent-image sha256:…, as "letterlock keeper manifest" does',
+    );
+  }
+  output.note(`Trusts agents that run ${first.digests.join(', ')}`);
+  if (withoutTemplate === true) {
+    output.warn(
+      'Pods are not compared with their templates, so a compromised service can make one reveal its secrets.',
+    );
+  }
+  // Pods that are verified together share one read.
+  let reading: Promise<InjectionPins> | undefined = Promise.resolve(first);
+  const pins = (): Promise<InjectionPins> => (reading ??= readPins()).finally(() => (reading = undefined));
+  return new ClusterWitness({ read: openApiServer(context, choice), pins, withoutTemplate });
+}
+
+/**
+ * Returns the values of `--agent-image`.
+ * @throws CommandError if one is not a digest.
+ */
+export function checkDigests(digests: readonly string[]): readonly string[] {
+  if (digests.every((each) => digest.test(each))) return digests;
   throw usage(
     'Cannot use --agent-image: need the digest of an image',
     'write it as in --agent-image sha256:…64 hex digits…',
   );
 }
 
-/** Digests that the installed chart lists, also of former agents. @throws CommandError if it names none */
+/** Returns the digests of the agent's image that the installed chart lists. */
 export async function installedDigests(kubectl: Kubectl): Promise<readonly string[]> {
-  const { metadata } = await findInstallation(kubectl);
-  const found = await unlessDenied(
-    read<{ readonly data?: Readonly<Record<string, string>> }>(kubectl, [
-      'configmap',
-      serverName,
-      '-n',
-      metadata.namespace ?? '',
-    ]),
-  );
-  const configuration = looseOf(parse(found?.data?.['letterlock.yaml'] ?? ''));
-  const { digests } = looseOf(looseOf(configuration['kubernetes'])['agent']);
-  const listed = Array.isArray(digests) ? digests.filter((each) => digest.test(String(each))).map(String) : [];
-  if (listed.length > 0) return listed;
-  throw usage(
-    'Cannot know which image is the agent’s: the installed chart names no digest that you can read',
-    'give it with --agent-image sha256:…, as the push of the image printed it',
-  );
+  return (await readInstalledPins(kubectl, [], undefined)).digests;
+}
+
+/** Reads the settings of the installed chart. Given digests are enough for a user who cannot read the chart. */
+async function readInstalledPins(
+  kubectl: Kubectl,
+  digests: readonly string[],
+  serviceNamespace: string | undefined,
+): Promise<InjectionPins> {
+  try {
+    const { configuration } = await readInstallation(kubectl, serviceNamespace);
+    return configuration === undefined
+      ? pinsFromDigests(digests)
+      : withDigests(pinsFromConfiguration(configuration), digests);
+  } catch (error) {
+    if (digests.length === 0 || !(error instanceof CommandError)) throw error;
+    return pinsFromDigests(digests);
+  }
 }

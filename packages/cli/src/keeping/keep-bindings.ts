@@ -1,100 +1,118 @@
-/** Who stays: a keeper of bindings, until it is told to end, and the writer of what opens once, until there is a pod to write it to. @module */
+/** Runs the keeper's loop for each binding, and prints its log. @module */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { BindingPlace, Keyset } from '@letterlock/client';
-import { BindingKeeper, listOf, looseOf, type KeeperEvent, type Witness } from '@letterlock/keeper';
+import {
+  createNotListedError,
+  keepBinding,
+  listOf,
+  looseOf,
+  type KeeperHealth,
+  type PodEvent,
+  type Witness,
+} from '@letterlock/keeper';
 import { isProblemError } from '@letterlock/protocol';
 import { sentenceOf } from '../after-success.ts';
 import { registerByBinding } from '../bindings.ts';
 import type { Connected } from '../connect.ts';
 import type { Context } from '../context.ts';
+import type { Result } from '../output.ts';
 import { formatTime } from '../time-text.ts';
-
-const lookMilliseconds = 300;
-const longestPauseMilliseconds = 5000;
 
 export interface Keeping {
   readonly places: readonly BindingPlace[];
-  /** Undefined: the service is believed. */
+  /** Without a witness, the keeper trusts the service. */
   readonly witness: Witness | undefined;
+  readonly health?: KeeperHealth;
 }
 
-/** Ends with the context's signal; whatever fails is told, and tried again. */
+export function nameBinding({ namespace, binding }: BindingPlace): string {
+  return `${namespace}/${binding}`;
+}
+
+/** Runs until the context's signal is aborted. Every failure is logged and retried. */
 export async function keepBindings(
   context: Context,
   connected: Connected,
-  { places, witness }: Keeping,
+  { places, witness, health }: Keeping,
 ): Promise<void> {
-  await Promise.all(places.map(async (place) => keepBinding(context, connected, place, witness)));
-}
-
-async function keepBinding(
-  context: Context,
-  connected: Connected,
-  place: BindingPlace,
-  witness: Witness | undefined,
-): Promise<void> {
-  const { signal } = context;
-  using keeper = new BindingKeeper({
-    client: connected.client,
-    place,
-    keeperId: connected.identity.id,
-    witness,
-    tell: (event) => tell(context, place, event),
-    milliseconds: () => performance.now(),
-    signal,
-  });
-  let isRegistered = false;
-  let failures = 0;
-  /** Why it waits, as it was said. */
-  let told = '';
-  while (!signal.aborted) {
-    try {
-      if (!isRegistered) {
+  const loops = places.map((place) => {
+    let lastLine: string | undefined;
+    let hasKept = false;
+    return keepBinding({
+      client: connected.client,
+      place,
+      keeperId: connected.identity.id,
+      witness,
+      signal: context.signal,
+      register: async () => {
         await registerByBinding(context, connected, place);
-        // Refused where the binding does not list it.
-        await connected.client.keyRequests(place, { signal });
-        say(context, place, { event: 'keeping' }, 'keeps it');
-        [isRegistered, told] = [true, ''];
-      }
-      await keeper.look();
-      if (told !== '') say(context, place, { event: 'keeping' }, 'keeps it again');
-      [failures, told] = [0, ''];
-    } catch (error) {
-      if (signal.aborted) return;
-      // A service that has forgotten its identities is told them anew.
-      if (isProblemError(error) && error.code === 'bad_proof') isRegistered = false;
-      failures += 1;
-      const says = sentenceOf(error);
-      if (says !== told) say(context, place, { event: 'waiting', says }, `waits: ${says}`);
-      told = says;
+        if (witness === undefined) await askServiceIfListed(context, connected, place);
+      },
+      report: (event) => logPodEvent(context, place, event),
+      onPolled: (state) => {
+        health?.recordPoll(nameBinding(place), state.event === 'keeping');
+        const says = state.event === 'waiting' ? sentenceOf(state.error) : '';
+        if (says === lastLine) return;
+        lastLine = says;
+        if (says === '') log(context, place, { event: 'keeping' }, hasKept ? 'keeps it again' : 'keeps it');
+        else log(context, place, { event: 'waiting', says }, `waits: ${says}`);
+        hasKept ||= says === '';
+      },
+    });
+  });
+  await Promise.all(loops);
+}
+
+/** A binding's writers may list the waiting pods too, so a successful poll does not show that a key is a keeper's. */
+async function askServiceIfListed(
+  { signal }: Context,
+  { client, identity }: Connected,
+  place: BindingPlace,
+): Promise<void> {
+  try {
+    await client.bindingTarget({ ...place, to: [identity.id] }, { signal });
+  } catch (error) {
+    if (!isProblemError(error)) throw error;
+    if (error.code === 'unknown_recipient') throw createNotListedError(place, identity.id);
+    // The service may deny this call to a key that is not a writer. The first poll then decides.
+    if (error.code !== 'denied') throw error;
+  }
+}
+
+function logPodEvent(context: Context, place: BindingPlace, podEvent: PodEvent): void {
+  const { pod, keyset } = podEvent.request;
+  const logAboutPod = (event: string, facts: Result, text: string): void =>
+    log(context, place, { event, pod: pod.name, uid: pod.uid, key: keyset.id, ...facts }, text);
+  switch (podEvent.event) {
+    case 'passed': {
+      const { secrets, plan } = podEvent;
+      const names = secrets.map(({ name, ver }) => `${name} ${ver}`).join(', ');
+      if (secrets.length > 0) logAboutPod('passed', { secrets, plan }, `passed on ${names} to ${pod.name}`);
+      else logAboutPod('planned', { plan }, `signed the plan of generation ${plan} for ${pod.name}`);
+      return;
     }
-    const pause = Math.min(lookMilliseconds * 2 ** failures, longestPauseMilliseconds);
-    await sleep(pause, undefined, { signal }).catch(() => undefined);
+    case 'refused': {
+      const { reason, says } = podEvent;
+      logAboutPod('refused', { reason, says }, `refuses ${pod.name}: ${says} (${reason})`);
+      return;
+    }
+    case 'skipped':
+      logAboutPod('skipped', { says: podEvent.says }, `skips ${pod.name}: ${podEvent.says}`);
+      return;
+    case 'failed': {
+      const says = sentenceOf(podEvent.error);
+      logAboutPod('failed', { says }, `could not serve ${pod.name}, and will retry: ${says}`);
+      return;
+    }
+    case 'warning':
+      context.output.warnEachTime(`${place.namespace}/${pod.name}: ${podEvent.says}`);
   }
 }
 
-function tell(context: Context, place: BindingPlace, event: KeeperEvent): void {
-  const { pod, keyset } = event.request;
-  const about = { pod: pod.name, uid: pod.uid, key: keyset.id };
-  if ('passed' in event) {
-    const names = event.passed.map(({ name, ver }) => `${name} ${ver}`).join(', ');
-    say(context, place, { event: 'passed', ...about, secrets: event.passed }, `passed on ${names} to ${pod.name}`);
-    return;
-  }
-  const { reason, says } = event.refused;
-  say(context, place, { event: 'refused', ...about, reason, says }, `refuses ${pod.name}: ${says} (${reason})`);
-}
-
-function say(
-  context: Context,
-  { namespace, binding }: BindingPlace,
-  facts: Parameters<Context['output']['result']>[0],
-  text: string,
-): void {
+function log(context: Context, place: BindingPlace, facts: Result, text: string): void {
   const at = context.now();
-  const name = `${namespace}/${binding}`;
-  if (context.output.isJson) context.output.result({ at, binding: name, ...facts }, []);
-  else context.output.fields([formatTime(at), name, text]);
+  if (context.output.isJson) context.output.result({ at, binding: nameBinding(place), ...facts }, []);
+  else context.output.fields([formatTime(at), nameBinding(place), text]);
 }
 
 /**
@@ -119,6 +137,6 @@ export async function podToWriteTo(
       if (!('reason' in refusal)) return request.keyset;
       output.warn(`Passes over the pod ${request.pod.name}: ${refusal.says}.`);
     }
-    await sleep(lookMilliseconds, undefined, { signal });
+    await sleep(300, undefined, { signal });
   }
 }

@@ -1,0 +1,66 @@
+/** The keeper's endpoints for liveness and readiness probes. @module */
+import { once } from 'node:events';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { KeeperError } from './keeper-error.ts';
+
+/** Every call in a poll has a much shorter deadline, so only a defect can stall a loop for this long. */
+const stalledAfterMilliseconds = 600_000;
+
+export class KeeperHealth {
+  readonly #milliseconds: () => number;
+  readonly #polls = new Map<string, { readonly isKeeping: boolean; readonly atMilliseconds: number }>();
+
+  /** @param milliseconds - A monotonic clock. */
+  constructor(bindings: readonly string[], milliseconds: () => number = () => performance.now()) {
+    this.#milliseconds = milliseconds;
+    for (const binding of bindings) this.recordPoll(binding, false);
+  }
+
+  recordPoll(binding: string, isKeeping: boolean): void {
+    this.#polls.set(binding, { isKeeping, atMilliseconds: this.#milliseconds() });
+  }
+
+  /** True while every loop polls, even without success. A restart would not help a sealed or unavailable service. */
+  get isLive(): boolean {
+    const oldest = this.#milliseconds() - stalledAfterMilliseconds;
+    return [...this.#polls.values()].every(({ atMilliseconds }) => atMilliseconds > oldest);
+  }
+
+  /** True if the last poll of at least one binding succeeded. One deleted binding must not block a rollout. */
+  get isReady(): boolean {
+    return [...this.#polls.values()].some(({ isKeeping }) => isKeeping);
+  }
+}
+
+/**
+ * Serves `/livez` and `/readyz` over HTTP. Anyone on the pod network can call them, so they name no binding or pod.
+ * @param host - The address to listen on. The default is all addresses, because the kubelet calls the pod's IP.
+ * @throws KeeperError if the port cannot be used.
+ */
+export async function serveHealth(
+  health: KeeperHealth,
+  port: number,
+  host?: string,
+): Promise<Disposable & { readonly port: number }> {
+  const server = createServer(({ url = '' }, response) => {
+    const [path] = url.split('?');
+    const isOk = path === '/livez' ? health.isLive : path === '/readyz' ? health.isReady : undefined;
+    const [status, text] =
+      isOk === undefined ? [404, 'not found'] : isOk ? [200, 'ok'] : [503, 'not ok: see the log of the keeper'];
+    response.writeHead(status, { 'content-type': 'text/plain', connection: 'close' }).end(`${text}\n`);
+  });
+  try {
+    await once(server.listen(port, host), 'listening');
+  } catch (error) {
+    const { code } = error as NodeJS.ErrnoException;
+    throw new KeeperError('usage', `Cannot listen on port ${port} (${code})`, 'choose another with --health-port');
+  }
+  return {
+    port: (server.address() as AddressInfo).port,
+    [Symbol.dispose]: () => {
+      server.close();
+      server.closeAllConnections();
+    },
+  };
+}
