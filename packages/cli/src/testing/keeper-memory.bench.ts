@@ -1,4 +1,4 @@
-/** What `letterlock keep` needs of memory while many pods (PODS) ask it for keys, with a real service in this process. @module */
+/** Measures the memory of `letterlock keep` while it verifies and serves many pods (PODS), with a real service. @module */
 import { spawn } from 'node:child_process';
 import { mkdtempDisposableSync, readFileSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -6,6 +6,9 @@ import { join } from 'node:path';
 import { expect, test } from '@jest/globals';
 import { createIdentity, formatKeyFile } from '@letterlock/client';
 import { KeptBinding } from '@letterlock/client/testing/kept-binding';
+import { formatPins } from '@letterlock/keeper';
+import { FakeApiServer, testPins } from '@letterlock/keeper/testing';
+import { startHttpsApiServer } from '@letterlock/keeper/testing/https-api-server';
 
 const program = new URL('../../bin/letterlock', import.meta.url).pathname;
 const pods = Number(process.env['PODS'] ?? 1000);
@@ -30,7 +33,26 @@ test(
     writeFileSync(keyFile, key.expose(), { mode: 0o600 });
     await using world = await KeptBinding.start([keeper]);
     await world.write('db', 1, 'measured');
-    const child = spawn(program, ['keep', '--binding', 'shop/orders-db', '--without-cluster'], {
+    const cluster = new FakeApiServer();
+    const metadata = {
+      namespace: 'shop',
+      name: 'orders-db',
+      uid: 'uid-of-the-binding',
+      creationTimestamp: '2026-01-01T00:00:00Z',
+    };
+    const spec = {
+      keyHeldBy: 'Pod',
+      keepers: [{ name: 'keeper', thumbprint: keeper.id }],
+      workload: { serviceAccountNames: ['orders'] },
+      writers: { identities: [{ thumbprint: world.writer.id, secrets: ['*'] }] },
+    };
+    cluster.putBinding({ metadata, spec });
+    using api = await startHttpsApiServer(cluster.texts);
+    const [kubeconfig, pins] = [join(folder.path, 'kubeconfig'), join(folder.path, 'pins.json')];
+    api.writeKubeconfig(kubeconfig);
+    writeFileSync(pins, formatPins(testPins));
+    const words = ['keep', '--binding', 'shop/orders-db', '--kubeconfig', kubeconfig, '--injection-settings', pins];
+    const child = spawn(program, words, {
       env: {
         PATH: process.env['PATH'],
         HOME: folder.path,
@@ -46,8 +68,9 @@ test(
         const names = Array.from({ length: Math.min(atOnce, pods - served) }, (_, index) => `orders-${served + index}`);
         await Promise.all(
           names.map(async (name) => {
-            // What is measured has served it: its own connection would only keep the service busy.
+            // The pod disconnects once it is served, because its connection would only load the service.
             using pod = await world.addPod(name);
+            cluster.admitPod({ name, uid: pod.uid, key: pod.identity.id });
             await pod.offered(1);
           }),
         );
