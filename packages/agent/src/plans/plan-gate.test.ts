@@ -1,5 +1,5 @@
 /** The rules by which plans admit secrets, with real signatures and a real folder. @module */
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, test } from '@jest/globals';
@@ -275,6 +275,15 @@ describe('a pod that trusts a keeper', () => {
     expect(pod.outcome('token')).toBe('NotTrusted signer_not_trusted');
   });
 
+  test("waits for the keeper's plan when a listed writer has seen a later generation", () => {
+    const pod = startPod([keeper]);
+    pod.receive(sign(planOf(1)));
+    pod.deliver('token', wrapped(planOf(2, { delivery: filesAt('writer') })));
+    expect(pod.outcome('token')).toBe(awaitsPlan);
+    pod.receive(sign(planOf(2)));
+    expect(pod.outcome('token')).toBe('token/plan2');
+  });
+
   test('refuses a writer that the newest plan has removed, although an earlier plan of another signer lists it', () => {
     const pod = startPod([keeper, otherKeeper]);
     pod.receive(sign(planOf(1)));
@@ -345,8 +354,19 @@ describe('a binding without keepers', () => {
     pod.deliver('token', wrapped(undefined), { delivery: filesAt('first') });
     pod.offer('token', { wrap: 'wrap1' });
     expect(pod.outcome('token')).toBe('token/first');
+    pod.deliver('token', wrapped(undefined, attacker, 'wrap2'));
+    expect(pod.store.held('orders/token')?.wrap).toBe('wrap1');
   });
 });
+
+test("a flood of plans neither fills a pod's volume nor displaces its keeper's plan", () => {
+  const pod = startPod(undefined);
+  pod.receive(sign(planOf(1)));
+  pod.deliver('db', passed(planOf(1)));
+  for (let count = 0; count < 260; count += 1) pod.receive(sign(planOf(9), generateSigningKey('P-256')));
+  pod.receive(sign(planOf(2)));
+  expect([readdirSync(join(pod.volume, '.agent/plans')).length, pod.outcome('db')]).toEqual([256, 'db/plan2']);
+}, 60_000);
 
 test('a pod without a list follows the service for a secret that came without a requirement', () => {
   const pod = startPod(undefined);
