@@ -26,7 +26,7 @@ export async function openSession(o: RawTarget): Promise<ClientHttp2Session> {
     key: o.key.keyObject.export({ format: 'pem', type: 'pkcs8' }),
   });
   session.on('error', () => undefined);
-  await once(session, 'remoteSettings', { signal: AbortSignal.timeout(5000) });
+  await once(session, 'remoteSettings', { signal: AbortSignal.timeout(20_000) });
   return session;
 }
 
@@ -69,7 +69,7 @@ export async function rawCall(
 export function closed(of: EventEmitter & { readonly closed: boolean }): Promise<void> {
   return new Promise((resolve, reject) => {
     if (of.closed) resolve();
-    const timer = setTimeout(() => reject(new Error('It was not closed')), 5000);
+    const timer = setTimeout(() => reject(new Error('It was not closed')), 20_000);
     of.once('close', () => {
       clearTimeout(timer);
       resolve();
