@@ -1,38 +1,53 @@
-/** What every store asks of a request before it looks at its data: the limits that etcd has, so that the memory store has them too. @module */
+/**
+ * Validates store requests against etcd's limits. Every store uses these checks, so that the memory store rejects the
+ * same requests as etcd.
+ * @module
+ */
 import type { RangeRequest, Transaction } from './store.ts';
 
-/** Operations and compares of one transaction, each list. @source etcd's default --max-txn-ops */
+/**
+ * The maximum length of each list in a transaction: `compare`, `then` and `otherwise`.
+ * @source etcd's default --max-txn-ops
+ */
 export const maximumOperations = 128;
 
-const keyForm = /^[\x21-\x7e]{1,1024}$/;
+const keyPattern = /^[\x21-\x7e]{1,1024}$/;
 
-/** @throws TypeError for a key that is empty, longer than 1,024 or not printable ASCII (then byte order and string order agree). */
+/**
+ * Validates a store key. Keys are limited to ASCII so that etcd's byte order matches JavaScript's string order.
+ * @throws TypeError if the key is empty, longer than 1,024 characters, or not printable ASCII.
+ */
 export function checkKey(key: string): void {
-  if (!keyForm.test(key))
-    throw new TypeError('Cannot use a store key: it is not 1 to 1,024 printable ASCII characters');
+  if (!keyPattern.test(key)) throw new TypeError('Invalid store key: it must be 1 to 1,024 printable ASCII characters');
 }
 
-/** @throws RangeError for a limit below 1. */
+/**
+ * Validates a range request.
+ * @throws TypeError for an invalid key, or RangeError if the limit is not a positive integer.
+ */
 export function checkRange(request: RangeRequest): void {
   if ('key' in request) checkKey(request.key);
   else if (!Number.isSafeInteger(request.limit) || request.limit < 1) {
-    throw new RangeError('Cannot range: the limit is not a positive integer');
+    throw new RangeError('Invalid range request: the limit must be a positive integer');
   }
 }
 
-/** @throws TypeError when a branch writes a key twice, RangeError for too many operations; a caller's bug in both cases. */
+/**
+ * Validates a transaction. A failure always means a bug in the caller.
+ * @throws TypeError if a key is invalid or a branch writes it twice, or RangeError for too many operations.
+ */
 export function checkTransaction(transaction: Transaction): void {
   const { compare, then, otherwise = [] } = transaction;
   if (Math.max(compare.length, then.length, otherwise.length) > maximumOperations) {
-    throw new RangeError(`Cannot transact: more than ${maximumOperations} operations`);
+    throw new RangeError(`Invalid transaction: it has more than ${maximumOperations} operations`);
   }
   for (const { key } of compare) checkKey(key);
   for (const branch of [then, otherwise]) {
     for (const [index, { do: kind, key }] of branch.entries()) {
       checkKey(key);
-      // Most branches are so short that comparing costs less than a set.
+      // Most branches are so short that a linear search is faster than building a set.
       if (kind !== 'get' && branch.findIndex((other) => other.key === key && other.do !== 'get') < index) {
-        throw new TypeError('Cannot transact: a key is written twice in one branch');
+        throw new TypeError('Invalid transaction: a key is written twice in one branch');
       }
     }
   }

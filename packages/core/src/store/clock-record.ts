@@ -1,32 +1,33 @@
 /**
- * What replicas tell each other of their clocks: one record in clear, so that a sealed replica can compare its own. Nothing ends earlier for it than by the
- * reader's own clock: whoever writes to the store could change it.
+ * Defines the record in which replicas report their clocks to each other. It is not encrypted, so that a sealed replica
+ * can check its clock too. Anyone with write access to the store could therefore change it, so the record can delay an
+ * expiry but can never make data expire earlier than the reader's own clock says.
  * @module
  */
 import { array, canonicalBytes, integer, object, optional, parseCanonical, seconds, text } from '@letterlock/protocol';
 
 export const clockPath = 'sys/clock';
 
-/** More replicas than an installation has. */
-const replicasLimit = 64;
+/** The maximum number of replicas in the record, which is more than any installation runs. */
+const maxReplicas = 64;
 
 const clockRecord = object({
-  /** What the clock of each replica showed when it wrote last; `sure`: 1 if it had no reason to doubt it. */
-  of: array(object({ at: seconds, rep: text(32), sure: integer(0, 1) }), replicasLimit),
-  /** The newest time of which a replica was certain. */
+  /** Each replica's clock reading at its last report. `sure` is 1 if the replica trusted its clock. */
+  of: array(object({ at: seconds, rep: text(32), sure: integer(0, 1) }), maxReplicas),
+  /** The latest time that a replica knew for certain to have passed. */
   t: seconds,
   v: integer(1, 1),
-  /** For how many seconds of running replicas have waited for somebody to contradict a clock in doubt. */
+  /** How long replicas have observed an unconfirmed clock without a contradiction, in seconds of running time. */
   wait: optional(integer()),
 });
 export type ClockRecord = ReturnType<typeof clockRecord>;
 
 export function encodeClockRecord({ of, t, v, wait }: ClockRecord): Uint8Array {
-  const newest = of.toSorted((one, other) => other.at - one.at).slice(0, replicasLimit);
+  const newest = of.toSorted((one, other) => other.at - one.at).slice(0, maxReplicas);
   return canonicalBytes({ of: newest.map((each) => ({ ...each })), t, v, wait });
 }
 
-/** Undefined for one that cannot be read: it is written anew, and until then as if there were none. */
+/** Decodes the clock record. An unreadable record counts as missing until a replica overwrites it. */
 export function decodeClockRecord(value: Uint8Array | undefined): ClockRecord | undefined {
   if (value === undefined) return undefined;
   try {
@@ -36,7 +37,10 @@ export function decodeClockRecord(value: Uint8Array | undefined): ClockRecord | 
   }
 }
 
-/** The time in a signed checkpoint, without a look at the signature: it can only raise a doubt. */
+/**
+ * Returns the time in a signed audit checkpoint. The signature is not verified, because this time can only delay
+ * deletions and never cause them.
+ */
 export function timeOfCheckpoint(value: Uint8Array | undefined): number | undefined {
   try {
     const [, payload = ''] = Buffer.from(value ?? [])

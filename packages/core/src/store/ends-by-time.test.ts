@@ -1,24 +1,32 @@
-/** Holds every module that deletes to `Clock.certainSeconds`: what a wrong clock has deleted, nobody brings back. @module */
+/**
+ * Checks that modules use `Clock.certainSeconds` to delete expired data. Data that is deleted because of a wrong clock
+ * cannot be recovered.
+ * @module
+ */
 import { readdirSync, readFileSync } from 'node:fs';
 import { expect, test } from '@jest/globals';
 
 const packages = new URL('../../../', import.meta.url);
 
-/** Modules that delete and read `nowSeconds`, and what that is for. Whether something is over is never it. */
+/**
+ * The modules that both delete and call `nowSeconds`, and what they use that time for. None may use it to decide that
+ * data has expired.
+ */
 const allowed: Readonly<Record<string, string>> = {
-  'core/src/audit/checkpoints.ts': 'times of checkpoints; it deletes its own place in the register',
-  'core/src/seal/peers/start-records.ts': 'when a process of a replica started',
-  'core/src/store/operation-ledger.ts': 'when an operation was applied',
-  'core/src/secrets/purge-secrets.ts': 'when a version was destroyed, for a binding whose time is over',
-  'core/src/secrets/secrets.ts': 'when a version was written, read or destroyed, and what a reader is told',
-  'core/src/workloads/binding-keys.ts': 'the age at which a key has a successor; it is destroyed with its binding',
-  'core/src/workloads/keepers.ts': 'when a pod asked for a key; its request goes with the answer',
-  'core/src/workloads/restart-turns.ts': 'when a pod was given its turn',
-  'core/src/workloads/token-writers.ts': 'until when a key is accepted',
-  'core/src/workloads/workloads.ts': 'when an agent enrolled; rows go with their pods',
+  'core/src/audit/checkpoints.ts': 'timestamps checkpoints; it deletes its own entry in the replica register',
+  'core/src/seal/peers/start-records.ts': 'records when a replica process started',
+  'core/src/store/operation-ledger.ts': 'records when an operation was applied',
+  'core/src/secrets/purge-secrets.ts': 'records when a version of an expired binding was destroyed',
+  'core/src/secrets/secrets.ts':
+    'records when a version was written, read or destroyed, and decides the response to a reader',
+  'core/src/workloads/binding-keys.ts': 'decides when a key is rotated; a key is destroyed with its binding',
+  'core/src/workloads/keepers.ts': 'records when a pod requested a key; the request is deleted when it is answered',
+  'core/src/workloads/restart-turns.ts': 'records when a pod was allowed to restart',
+  'core/src/workloads/token-writers.ts': 'decides until when a key is accepted',
+  'core/src/workloads/workloads.ts': 'records when an agent enrolled; rows are deleted with their pods',
 };
 
-test('whoever deletes because a time is over goes by what is certain', () => {
+test('only allowlisted modules both delete records and read the unconfirmed time', () => {
   const files = ['core/src', 'server/src'].flatMap((folder) =>
     readdirSync(new URL(folder, packages), { recursive: true, encoding: 'utf8' }).map((file) => `${folder}/${file}`),
   );

@@ -13,14 +13,14 @@ async function storeWith(count: number): Promise<MemoryStore> {
 }
 
 describe('everyEntry()', () => {
-  test.each([0, 1, 500, 501, 1001])('gives each of %d entries once, in order', async (count) => {
+  test.each([0, 1, 500, 501, 1001])('yields each of %d entries once, in order', async (count) => {
     const store = await storeWith(count);
     const keys: string[] = [];
     for await (const { key } of everyEntry(store, 'many/')) keys.push(key);
     expect(keys).toEqual(Array.from({ length: count }, (_, index) => keyOf(index)));
   });
 
-  test('goes on where entries are deleted as they come', async () => {
+  test('visits every entry when entries are deleted during the iteration', async () => {
     const store = await storeWith(501);
     let count = 0;
     for await (const { key } of everyEntry(store, 'many/')) {

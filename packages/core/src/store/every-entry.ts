@@ -1,10 +1,16 @@
-/** Reads all entries with a prefix, page by page. @module */
+/**
+ * Reads all entries under a key prefix, page by page.
+ * @module
+ */
 import type { CallOptions, Entry, Store } from './store.ts';
 
-/** Records of some hundred bytes, well below what a store answers at once. */
+/** The page size. Records are a few hundred bytes each, so a page is well below the store's response size limit. */
 const pageEntries = 500;
 
-/** In the order of their keys. What is written meanwhile may be missing. @throws 'unavailable' */
+/**
+ * Yields every entry under a prefix in key order. Entries that are written during the iteration may be missed.
+ * @throws 'unavailable' if the store does not respond.
+ */
 export async function* everyEntry(store: Store, prefix: string, options?: CallOptions): AsyncIterable<Entry> {
   for (let after: string | undefined, hasMore = true; hasMore;) {
     const request = { prefix, limit: pageEntries, after };

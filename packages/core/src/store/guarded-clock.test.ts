@@ -5,14 +5,14 @@ import { FixedClock } from './testing/fixed-clock.ts';
 
 const year = 365 * 86_400;
 const day = 86_400;
-const lookEverySeconds = 5;
+const pollEverySeconds = 5;
 const start = 1_790_000_000;
 
-/** What all replicas of one installation see. */
+/** The store contents that all replicas share. */
 let record: ClockRecord | undefined;
 let checkpointAt: number | undefined;
 
-/** One process: its machine's clocks, and looks at the store in between. */
+/** A simulated replica, with its own machine clock, that polls the shared store. */
 class Replica {
   readonly machine: FixedClock;
   readonly clock: GuardedClock;
@@ -34,16 +34,16 @@ class Replica {
   get reason(): string | undefined {
     return this.clock.doubt?.reason;
   }
-  /** How much later things end than by the clock; undefined: nothing ends. */
+  /** How far deletions lag behind the wall clock, or undefined while they are paused. */
   get lateSeconds(): number | undefined {
     const certain = this.clock.certainSeconds();
     return certain === undefined ? undefined : this.clock.nowSeconds() - certain;
   }
 }
 
-/** Lets real time pass for all who run. */
+/** Advances real time for the given replicas, which poll the store as it passes. */
 function run(seconds: number, ...replicas: readonly Replica[]): void {
-  const every = Math.max(lookEverySeconds, Math.floor(seconds / 200));
+  const every = Math.max(pollEverySeconds, Math.floor(seconds / 200));
   for (let passed = 0; passed < seconds; passed += every) {
     for (const { machine } of replicas) machine.advance(every);
     for (const replica of replicas) replica.look();
@@ -56,13 +56,13 @@ beforeEach(() => {
 });
 
 describe('GuardedClock of a single replica', () => {
-  test('lets nothing end before the first look', () => {
+  test('has no certain time before the first poll', () => {
     const clock = new GuardedClock(new FixedClock(), 'AAAAAAAAAAA');
     expect(clock.certainSeconds()).toBeUndefined();
     expect(clock.doubt).toBeUndefined();
   });
 
-  test('goes by the clock in a new installation', () => {
+  test('trusts the clock in a new installation', () => {
     const one = new Replica('AAAAAAAAAAA');
     run(3600, one);
     expect(one).toMatchObject({ reason: undefined, lateSeconds: 0 });
@@ -70,9 +70,9 @@ describe('GuardedClock of a single replica', () => {
 
   test.each([
     { name: 'a year ahead', by: year },
-    { name: 'just more than clocks may differ', by: toleratedSeconds + 1 },
+    { name: 'ahead by just more than the tolerance', by: toleratedSeconds + 1 },
     { name: 'a year back', by: -year },
-  ])('doubts a clock that was set $name, at once, and is as before when it is right again', ({ by }) => {
+  ])('immediately doubts a clock that was set $name, and recovers when it is corrected', ({ by }) => {
     const one = new Replica('AAAAAAAAAAA');
     run(60, one);
     one.machine.step(by);
@@ -83,7 +83,7 @@ describe('GuardedClock of a single replica', () => {
     expect(one).toMatchObject({ reason: undefined, lateSeconds: 0 });
   });
 
-  test('never lets a small step ahead end anything early', () => {
+  test('does not expire anything early after a small step forward', () => {
     const one = new Replica('AAAAAAAAAAA');
     one.machine.step(toleratedSeconds);
     expect(one).toMatchObject({ reason: undefined, lateSeconds: toleratedSeconds });
@@ -91,7 +91,7 @@ describe('GuardedClock of a single replica', () => {
     expect(one.lateSeconds).toBe(toleratedSeconds);
   });
 
-  test('believes a clock that was set after a day in which nobody contradicts it, and not before', () => {
+  test('trusts a changed clock only after a day without contradiction', () => {
     const one = new Replica('AAAAAAAAAAA');
     one.machine.step(3 * day);
     one.look();
@@ -101,7 +101,7 @@ describe('GuardedClock of a single replica', () => {
     expect(one).toMatchObject({ reason: undefined, lateSeconds: 0 });
   });
 
-  test('begins the day anew when the clock is set once more', () => {
+  test('restarts the grace period when the clock is set again', () => {
     const one = new Replica('AAAAAAAAAAA');
     one.machine.step(3 * day);
     run(graceSeconds - 600, one);
@@ -116,7 +116,7 @@ describe('GuardedClock after a restart', () => {
     run(600, new Replica('AAAAAAAAAAA'));
   });
 
-  test('lets things end later by the time in which no replica ran, until a day has passed', () => {
+  test('delays deletions by the downtime until a day has passed', () => {
     const one = new Replica('BBBBBBBBBBB', start + 600 + 900);
     expect(one.reason).toBeUndefined();
     expect(one.lateSeconds).toBeGreaterThanOrEqual(900);
@@ -127,9 +127,9 @@ describe('GuardedClock after a restart', () => {
 
   test.each([
     { name: 'years ahead', shows: start + 3 * year },
-    { name: 'longer ahead than an outage lasts', shows: start + 600 + outageSeconds + 60 },
+    { name: 'further ahead than an outage can explain', shows: start + 600 + outageSeconds + 60 },
     { name: 'in 1970', shows: 100 },
-  ])('doubts a clock that starts $name, and is certain once it is right', ({ shows }) => {
+  ])('doubts a clock that starts $name, and trusts it once it is corrected', ({ shows }) => {
     const one = new Replica('BBBBBBBBBBB', shows);
     run(120, one);
     expect(one).toMatchObject({ reason: 'store', lateSeconds: undefined });
@@ -139,7 +139,7 @@ describe('GuardedClock after a restart', () => {
     expect(one.lateSeconds).toBeLessThan(400);
   });
 
-  test('waits for its day in parts where the machine is off every night', () => {
+  test('accumulates the grace period on a machine that is off every night', () => {
     let shows = start + 600 + day / 2;
     const reasons: (string | undefined)[] = [];
     for (let night = 0; night < 3; night += 1) {
@@ -151,7 +151,7 @@ describe('GuardedClock after a restart', () => {
     expect(reasons).toEqual(['store', 'store', undefined]);
   });
 
-  test('does not count the waiting of before for a clock that is far beyond it', () => {
+  test('does not resume the grace period for a clock that is far ahead of the last report', () => {
     const one = new Replica('BBBBBBBBBBB', start + 600 + day / 2);
     run(graceSeconds - 1200, one);
     const next = new Replica('CCCCCCCCCCC', one.machine.nowSeconds() + year);
@@ -160,8 +160,8 @@ describe('GuardedClock after a restart', () => {
   });
 });
 
-describe('GuardedClock beside other replicas', () => {
-  test('contradicts one that joins with a clock a year ahead; when that one has gone, all is as before', () => {
+describe('GuardedClock with other replicas', () => {
+  test('pauses deletions while a replica whose clock is a year ahead is running', () => {
     const one = new Replica('AAAAAAAAAAA');
     run(600, one);
     const wrong = new Replica('BBBBBBBBBBB', start + year);
@@ -175,14 +175,14 @@ describe('GuardedClock beside other replicas', () => {
     expect(one).toMatchObject({ reason: undefined, lateSeconds: 0 });
   });
 
-  test('learns from the others at once that its own clock is right', () => {
+  test('trusts its clock as soon as another replica confirms it', () => {
     const one = new Replica('AAAAAAAAAAA');
     run(600, one);
     const other = new Replica('BBBBBBBBBBB', one.machine.nowSeconds() + 20);
     one.machine.advance(20);
     run(120, one, other);
     expect(other.lateSeconds).toBe(0);
-    // It slept: its monotonic clock stood still, and the wall clock jumps.
+    // Simulate sleep: the monotonic clock stands still, and then the wall clock jumps.
     run(600, one);
     other.machine.step(600);
     expect(other.reason).toBe('clock_set');
@@ -190,7 +190,7 @@ describe('GuardedClock beside other replicas', () => {
     expect(other).toMatchObject({ reason: undefined, lateSeconds: 0 });
   });
 
-  test('does not believe two that were set together', () => {
+  test('does not trust two clocks that were set together', () => {
     const both = [new Replica('AAAAAAAAAAA'), new Replica('BBBBBBBBBBB')];
     run(600, ...both);
     for (const { machine } of both) machine.step(year);
@@ -198,7 +198,7 @@ describe('GuardedClock beside other replicas', () => {
     expect(both.map(({ reason }) => reason)).toEqual(['clock_set', 'clock_set']);
   });
 
-  test('tells the first of an installation that it was wrong all the time', () => {
+  test("doubts the first replica's clock when a second replica disagrees", () => {
     const wrong = new Replica('AAAAAAAAAAA', start + year);
     run(600, wrong);
     const right = new Replica('BBBBBBBBBBB', start + 600);
@@ -207,8 +207,8 @@ describe('GuardedClock beside other replicas', () => {
   });
 });
 
-describe('GuardedClock beside replicas of former releases', () => {
-  test('lets things end later by what has passed since the last checkpoint, without an alarm', () => {
+describe('GuardedClock with replicas of earlier releases', () => {
+  test('delays deletions by the time since the last checkpoint, without raising a doubt', () => {
     checkpointAt = start - 5 * day;
     const one = new Replica('AAAAAAAAAAA');
     expect(one.reason).toBeUndefined();
@@ -217,7 +217,7 @@ describe('GuardedClock beside replicas of former releases', () => {
     expect(one.lateSeconds).toBe(0);
   });
 
-  test('hears from their checkpoints that it is ahead', () => {
+  test('detects from their checkpoints that its clock is ahead', () => {
     checkpointAt = start;
     const one = new Replica('AAAAAAAAAAA', start + year);
     checkpointAt = start + 60;
@@ -226,12 +226,12 @@ describe('GuardedClock beside replicas of former releases', () => {
   });
 });
 
-describe('what stands in the store', () => {
+describe('decoding the times in the store', () => {
   test.each([
-    { name: 'nothing', value: undefined },
-    { name: 'no JSON', value: Buffer.from('{') },
-    { name: 'another record', value: Buffer.from('{"v":2}') },
-  ])('reads $name as no record', ({ value }) => {
+    { name: 'a missing value', value: undefined },
+    { name: 'invalid JSON', value: Buffer.from('{') },
+    { name: 'an unknown record version', value: Buffer.from('{"v":2}') },
+  ])('returns undefined for $name', ({ value }) => {
     expect(decodeClockRecord(value)).toBeUndefined();
     expect(timeOfCheckpoint(value)).toBeUndefined();
   });

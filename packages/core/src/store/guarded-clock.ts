@@ -1,62 +1,77 @@
 /**
- * Says by which time something may be destroyed: one that more than this machine's clock speaks for. Nothing ends by a clock that was set, is alone with its
- * time, or disagrees with another replica's.
+ * Protects data from being deleted early because of a wrong clock. Data is deleted for its age only when evidence
+ * beyond this machine's wall clock confirms the time. Deletion pauses while the clock has jumped, is far from the
+ * latest time in the store, or disagrees with another replica's clock.
  * @module
  */
 import type { ClockRecord } from './clock-record.ts';
 import type { Clock, MachineClock } from './store.ts';
 
-/** Clocks that are kept by NTP differ by far less; what a client signs may be 300 s off. */
+/** The accepted difference between clocks. NTP keeps clocks much closer, and client signatures may be off by 300 s. */
 export const toleratedSeconds = 60;
-/** So long may all replicas have been away before the time that has passed needs more evidence than the clock. */
+/** The longest time for which all replicas can be down before the elapsed time needs more evidence than the clock. */
 export const outageSeconds = 3600;
-/** A clock in doubt that goes on evenly for so long, and that nobody contradicts, is right: an operator has had a day to say otherwise. */
+/**
+ * How long a doubted clock must run steadily, without contradiction, before it is trusted. This gives an operator a day
+ * to correct it.
+ */
 export const graceSeconds = 86_400;
-/** How often a replica tells the others what its clock shows, when nothing is new. */
-const tellEverySeconds = 60;
-/** Who has not told for so long has ended. */
-const silentSeconds = 3 * tellEverySeconds;
+/** How often a replica reports its clock when nothing has changed. */
+const reportEverySeconds = 60;
+/** How long a replica can go without reporting before it is assumed to have stopped. */
+const silentSeconds = 3 * reportEverySeconds;
 
-/** `clock_set`: it jumped; `store`: it is far from the newest time in the store; `replica`: another replica's shows another time. */
+/**
+ * Why the clock is not trusted.
+ * - `clock_set`: the wall clock jumped.
+ * - `store`: the clock is far from the latest time in the store.
+ * - `replica`: another replica's clock shows a different time.
+ */
 export type DoubtReason = 'clock_set' | 'store' | 'replica';
 export interface ClockDoubt {
   readonly reason: DoubtReason;
-  /** By how much this clock is ahead of what contradicts it; negative: behind. */
+  /** How far this clock is ahead of the time that contradicts it. A negative value means that it is behind. */
   readonly aheadSeconds: number;
 }
 
-/** What the store says of the time. */
+/** The evidence about the current time that the store holds. */
 export interface TimeInStore {
   readonly record: ClockRecord | undefined;
-  /** Of the last checkpoint: replicas of former releases write nothing else. */
+  /** The time of the last audit checkpoint. Replicas of earlier releases write no other time. */
   readonly checkpointAt: number | undefined;
 }
 
-interface Told {
+interface ClockReport {
   readonly at: number;
-  /** Monotonic seconds. */
+  /** When this replica first saw the report, in monotonic seconds. */
   readonly seenAt: number;
   readonly aheadSeconds: number;
 }
 
-/** Names what is no replica's. */
-const ofCheckpoint = 'checkpoint';
+/** The pseudo replica name under which the last checkpoint's time is tracked. */
+const checkpointSource = 'checkpoint';
 
 /**
- * All differences are those of the wall clock to the monotonic one. That one no one can set, but it stands still while a
- * machine sleeps (nodejs/node#47724), so that a long sleep looks like a jump, until another replica knows better.
+ * A clock that also knows which time has passed for certain.
+ *
+ * It tracks offsets: the wall clock minus the monotonic clock. Nobody can set the monotonic clock, so a changed offset
+ * reveals that the wall clock was set. However, the monotonic clock stops while a machine sleeps (nodejs/node#47724),
+ * so a long sleep looks like a jump until another replica confirms the time.
  */
 export class GuardedClock implements Clock {
   readonly #machine: MachineClock;
   readonly #replica: string;
-  /** As long as nobody sets the clock; undefined until it has fitted the store. */
-  #usual: number | undefined;
-  /** Of the time that has come for certain: never above the usual one. Undefined before the first look. */
-  #certain: number | undefined;
-  #even = { difference: 0, since: 0 };
-  readonly #others = new Map<string, Told>();
-  #lookedAt = 0;
-  #told: { readonly at: number; readonly isSure: boolean } | undefined;
+  /** The offset that holds while nobody sets the clock. Undefined until the clock is consistent with the store. */
+  #expectedOffset: number | undefined;
+  /**
+   * The offset of the time that has certainly passed, which never exceeds the expected offset. Undefined before the
+   * first poll.
+   */
+  #certainOffset: number | undefined;
+  #steady = { offset: 0, since: 0 };
+  readonly #others = new Map<string, ClockReport>();
+  #polledAt = 0;
+  #lastReport: { readonly at: number; readonly isSure: boolean } | undefined;
 
   constructor(machine: MachineClock, replica: string) {
     this.#machine = machine;
@@ -75,7 +90,10 @@ export class GuardedClock implements Clock {
     return this.doubt === undefined ? this.#certainSeconds() : undefined;
   }
 
-  /** Why nothing is destroyed by time; also undefined before the first look, when nothing is certain yet. */
+  /**
+   * The reason why time-based deletion is paused, if any. It is also undefined before the first poll, although no time
+   * is certain yet.
+   */
   get doubt(): ClockDoubt | undefined {
     const own = this.#ownDoubt();
     if (own !== undefined) return own;
@@ -83,113 +101,123 @@ export class GuardedClock implements Clock {
     return aheadSeconds === undefined ? undefined : { reason: 'replica', aheadSeconds };
   }
 
-  /** Takes in what the store says; to be called every few seconds. @returns what to write there, if that is due */
+  /**
+   * Updates the clock from the evidence in the store. Call it every few seconds.
+   * @returns The clock record to write to the store, if a report is due.
+   */
   look({ record, checkpointAt }: TimeInStore): ClockRecord | undefined {
     const now = this.monotonicSeconds();
-    const isFirst = this.#certain === undefined;
-    if (isFirst) this.#begin(record, checkpointAt);
-    this.#fit(record === undefined);
-    const isSomebodyNew = this.#hear(record, checkpointAt, isFirst);
-    this.#lookedAt = now;
-    this.#wait(now);
+    const isFirst = this.#certainOffset === undefined;
+    if (isFirst) this.#initialize(record, checkpointAt);
+    this.#acceptIfPlausible(record === undefined);
+    const hasNewReplica = this.#compareReports(record, checkpointAt, isFirst);
+    this.#polledAt = now;
+    this.#advanceGracePeriod(now);
     const isSure = this.#ownDoubt() === undefined;
-    const isDue = this.#told === undefined || now - this.#told.at >= tellEverySeconds;
-    return isDue || isSomebodyNew || this.#told?.isSure !== isSure ? this.#tell(record, isSure) : undefined;
+    const isDue = this.#lastReport === undefined || now - this.#lastReport.at >= reportEverySeconds;
+    return isDue || hasNewReplica || this.#lastReport?.isSure !== isSure
+      ? this.#buildRecord(record, isSure)
+      : undefined;
   }
 
-  /** What `look` returned has been written. */
+  /** Notes that the record returned by `look` has been written to the store. */
   told(): void {
-    this.#told = { at: this.monotonicSeconds(), isSure: this.#ownDoubt() === undefined };
+    this.#lastReport = { at: this.monotonicSeconds(), isSure: this.#ownDoubt() === undefined };
   }
 
-  /** By how much it is ahead of a replica that shows another time; undefined for none. */
+  /** How far this clock is ahead of a replica that disagrees with it, or undefined if all replicas agree. */
   get #aheadOfOther(): number | undefined {
     return [...this.#others.values()].find(({ aheadSeconds }) => aheadSeconds !== 0)?.aheadSeconds;
   }
 
-  get #difference(): number {
+  get #offset(): number {
     return this.nowSeconds() - this.monotonicSeconds();
   }
 
   #ownDoubt(): ClockDoubt | undefined {
-    if (this.#certain === undefined) return undefined;
-    const aheadSeconds = this.#difference - (this.#usual ?? this.#certain);
-    if (this.#usual === undefined) return { reason: 'store', aheadSeconds };
+    if (this.#certainOffset === undefined) return undefined;
+    const aheadSeconds = this.#offset - (this.#expectedOffset ?? this.#certainOffset);
+    if (this.#expectedOffset === undefined) return { reason: 'store', aheadSeconds };
     return Math.abs(aheadSeconds) > toleratedSeconds ? { reason: 'clock_set', aheadSeconds } : undefined;
   }
 
   #certainSeconds(): number | undefined {
-    if (this.#certain === undefined || this.#usual === undefined) return undefined;
-    const ahead = this.#difference - this.#usual;
-    // Both clocks are cut to whole seconds, at different moments.
-    return this.nowSeconds() - (this.#usual - this.#certain) - (ahead > 1 ? ahead : 0);
+    if (this.#certainOffset === undefined || this.#expectedOffset === undefined) return undefined;
+    const ahead = this.#offset - this.#expectedOffset;
+    // Ignore a difference of one second: the two clocks are truncated to whole seconds at different moments.
+    return this.nowSeconds() - (this.#expectedOffset - this.#certainOffset) - (ahead > 1 ? ahead : 0);
   }
 
-  /** Where the store knows of no time yet, there is nothing that could end too early. */
-  #begin(record: ClockRecord | undefined, checkpointAt: number | undefined): void {
+  /** Sets the initial offsets. If the store holds no time yet, the clock is trusted: nothing can expire too early. */
+  #initialize(record: ClockRecord | undefined, checkpointAt: number | undefined): void {
     const now = this.monotonicSeconds();
     const newest = record?.t ?? checkpointAt;
-    this.#certain = newest === undefined ? this.#difference : newest - now;
+    this.#certainOffset = newest === undefined ? this.#offset : newest - now;
     const last = Math.max(...(record?.of ?? []).map(({ at }) => at));
-    // A machine that is off every night waits for its day in parts.
-    const goesOn = this.nowSeconds() >= last && this.nowSeconds() - last <= graceSeconds;
-    this.#even = { difference: this.#difference, since: now - (goesOn ? (record?.wait ?? 0) : 0) };
+    // Resume the stored grace period, so that a machine that is switched off every night still completes it.
+    const resumesGracePeriod = this.nowSeconds() >= last && this.nowSeconds() - last <= graceSeconds;
+    this.#steady = { offset: this.#offset, since: now - (resumesGracePeriod ? (record?.wait ?? 0) : 0) };
   }
 
   /**
-   * The time since the newest one in the store may have passed while no replica ran: until more speaks for it, things end that much later.
-   * @param isUntold - a store of a former release, where the newest time is that of the last change
+   * Accepts the clock if it is plausible, given the latest time in the store. The time in between may have passed while
+   * no replica ran. Until that is confirmed, deletions are delayed by the same amount.
+   * @param hasNoClockRecord - True for a store of an earlier release. Its latest time is that of its last change, so a
+   * gap of any length is plausible.
    */
-  #fit(isUntold: boolean): void {
-    if (this.#usual !== undefined || this.#certain === undefined) return;
-    const passed = this.#difference - this.#certain;
-    if (passed < -toleratedSeconds || (passed > outageSeconds && !isUntold)) return;
-    this.#usual = this.#difference;
-    this.#certain = Math.min(this.#certain, this.#usual);
+  #acceptIfPlausible(hasNoClockRecord: boolean): void {
+    if (this.#expectedOffset !== undefined || this.#certainOffset === undefined) return;
+    const passed = this.#offset - this.#certainOffset;
+    if (passed < -toleratedSeconds || (passed > outageSeconds && !hasNoClockRecord)) return;
+    this.#expectedOffset = this.#offset;
+    this.#certainOffset = Math.min(this.#certainOffset, this.#expectedOffset);
   }
 
-  /** @returns whether there is a replica that was not there at the last look */
-  #hear(record: ClockRecord | undefined, checkpointAt: number | undefined, isFirst: boolean): boolean {
+  /**
+   * Compares the other replicas' clock reports with this clock.
+   * @returns Whether a replica has appeared since the last poll.
+   */
+  #compareReports(record: ClockRecord | undefined, checkpointAt: number | undefined, isFirst: boolean): boolean {
     const now = this.monotonicSeconds();
-    const told = new Map((record?.of ?? []).map((each) => [each.rep, each]));
-    told.delete(this.#replica);
-    if (checkpointAt !== undefined) told.set(ofCheckpoint, { rep: ofCheckpoint, at: checkpointAt, sure: 0 });
-    for (const replica of this.#others.keys()) if (!told.has(replica)) this.#others.delete(replica);
-    let isSomebodyNew = false;
-    for (const { rep, at, sure } of told.values()) {
+    const reports = new Map((record?.of ?? []).map((each) => [each.rep, each]));
+    reports.delete(this.#replica);
+    if (checkpointAt !== undefined) reports.set(checkpointSource, { rep: checkpointSource, at: checkpointAt, sure: 0 });
+    for (const replica of this.#others.keys()) if (!reports.has(replica)) this.#others.delete(replica);
+    let hasNewReplica = false;
+    for (const { rep, at, sure } of reports.values()) {
       const before = this.#others.get(rep);
-      isSomebodyNew ||= before === undefined && !isFirst;
+      hasNewReplica ||= before === undefined && !isFirst;
       if (before?.at === at) {
         if (now - before.seenAt >= silentSeconds) this.#others.set(rep, { ...before, aheadSeconds: 0 });
         continue;
       }
-      // At the first look nobody knows how old it is. A checkpoint may have waited for a store that was away.
-      const aheadSeconds = isFirst ? 0 : this.#aheadOf(at, rep === ofCheckpoint ? outageSeconds : toleratedSeconds);
+      // At the first poll, a report's age is unknown. A checkpoint may have been delayed by a store outage.
+      const aheadSeconds = isFirst ? 0 : this.#aheadOf(at, rep === checkpointSource ? outageSeconds : toleratedSeconds);
       this.#others.set(rep, { at, seenAt: now, aheadSeconds });
-      if (!isFirst && aheadSeconds === 0 && sure === 1) this.#believe(this.#difference);
+      if (!isFirst && aheadSeconds === 0 && sure === 1) this.#trust(this.#offset);
     }
-    return isSomebodyNew;
+    return hasNewReplica;
   }
 
-  /** 0 for a time that this clock can have shown between the last look and this one. */
+  /** Returns how far this clock is ahead of `at`, or 0 if it could have shown that time since the last poll. */
   #aheadOf(at: number, lateSeconds: number): number {
     const now = this.nowSeconds();
-    const earliest = now - (this.monotonicSeconds() - this.#lookedAt) - lateSeconds;
+    const earliest = now - (this.monotonicSeconds() - this.#polledAt) - lateSeconds;
     return at < earliest || at > now + toleratedSeconds ? now - at : 0;
   }
 
-  #wait(now: number): void {
-    const isEven = Math.abs(this.#difference - this.#even.difference) <= toleratedSeconds;
-    if (!isEven || this.#aheadOfOther !== undefined) this.#even = { difference: this.#difference, since: now };
-    else if (now - this.#even.since >= graceSeconds) this.#believe(this.#even.difference);
+  #advanceGracePeriod(now: number): void {
+    const isSteady = Math.abs(this.#offset - this.#steady.offset) <= toleratedSeconds;
+    if (!isSteady || this.#aheadOfOther !== undefined) this.#steady = { offset: this.#offset, since: now };
+    else if (now - this.#steady.since >= graceSeconds) this.#trust(this.#steady.offset);
   }
 
-  #believe(difference: number): void {
-    this.#usual = difference;
-    this.#certain = difference;
+  #trust(offset: number): void {
+    this.#expectedOffset = offset;
+    this.#certainOffset = offset;
   }
 
-  #tell(record: ClockRecord | undefined, isSure: boolean): ClockRecord {
+  #buildRecord(record: ClockRecord | undefined, isSure: boolean): ClockRecord {
     const now = this.monotonicSeconds();
     const others = (record?.of ?? []).filter(({ rep }) => {
       const seenAt = this.#others.get(rep)?.seenAt;
@@ -197,12 +225,12 @@ export class GuardedClock implements Clock {
     });
     const own = { at: this.nowSeconds(), rep: this.#replica, sure: isSure ? 1 : 0 };
     const certain = isSure ? this.#certainSeconds() : undefined;
-    const isWaiting = !isSure || this.#certain !== this.#usual;
+    const isWaiting = !isSure || this.#certainOffset !== this.#expectedOffset;
     return {
       of: [...others, own],
-      t: certain ?? record?.t ?? Math.max(0, this.#certain! + now),
+      t: certain ?? record?.t ?? Math.max(0, this.#certainOffset! + now),
       v: 1,
-      ...(isWaiting ? { wait: now - this.#even.since } : {}),
+      ...(isWaiting ? { wait: now - this.#steady.since } : {}),
     };
   }
 }

@@ -14,7 +14,7 @@ const step = fc.oneof(
 );
 
 describe('KeyIndex', () => {
-  test('pages like a sorted set, whatever comes and goes between listings', () => {
+  test('pages like a sorted set after any sequence of additions and removals', () => {
     fc.assert(
       fc.property(fc.array(step, { maxLength: 120 }), (steps) => {
         const model = new Set<string>();
@@ -41,11 +41,11 @@ describe('KeyIndex', () => {
     );
   });
 
-  test('forgets keys that come and go under a parent that nobody lists', () => {
+  test('drops deleted keys under a parent that is never listed', () => {
     const model = new Set<string>();
-    let looks = 0;
+    let lookups = 0;
     const index = new KeyIndex((each) => {
-      looks += 1;
+      lookups += 1;
       return model.has(each);
     });
     for (let count = 0; count < 10_000; count += 1) {
@@ -54,11 +54,11 @@ describe('KeyIndex', () => {
       model.delete(`a/${count}`);
       index.remove(`a/${count}`);
     }
-    // Looked through now and then, not each time.
-    expect(looks).toBeGreaterThan(5000);
-    expect(looks).toBeLessThan(20_000);
-    looks = 0;
+    // The index is compacted occasionally, not on every removal.
+    expect(lookups).toBeGreaterThan(5000);
+    expect(lookups).toBeLessThan(20_000);
+    lookups = 0;
     expect(index.page('a/', undefined, 10)).toEqual([]);
-    expect(looks).toBeLessThan(3000);
+    expect(lookups).toBeLessThan(3000);
   });
 });

@@ -1,20 +1,20 @@
 /**
- * Which keys there are, in order, sorted only where somebody asks: finding a place among a million keys costs more than all the rest of a write, and most
- * parents are never listed.
+ * Indexes the memory store's keys for ordered listing. Keys are sorted only when their parent is listed: inserting into
+ * a million sorted keys costs more than the rest of a write, and most parents are never listed.
  * @module
  */
 import { SortedKeys } from './sorted-keys.ts';
 
-/** The keys with one parent: everything up to the last slash. */
+/** The keys that share a parent, which is the part of a key up to its last slash. */
 interface Group {
   readonly sorted: SortedKeys;
-  /** Added since the last listing; may hold keys that are gone, and keys that came again, twice. */
-  fresh: string[];
-  gone: number;
+  /** The keys added since the last listing. It may contain deleted keys, and duplicates of recreated keys. */
+  unsorted: string[];
+  deleted: number;
 }
 
-/** So few keys that are gone are not worth a look. */
-const toleratedGone = 1024;
+/** The number of deleted keys below which compacting the unsorted list is not worth the work. */
+const toleratedDeletions = 1024;
 
 function parentOf(key: string): string {
   return key.slice(0, key.lastIndexOf('/') + 1);
@@ -22,33 +22,36 @@ function parentOf(key: string): string {
 
 export class KeyIndex {
   readonly #groups = new Map<string, Group>();
-  readonly #isThere: (key: string) => boolean;
+  readonly #exists: (key: string) => boolean;
 
-  /** @param isThere - whether a key exists now. */
-  constructor(isThere: (key: string) => boolean) {
-    this.#isThere = isThere;
+  /**
+   * Creates an empty index.
+   * @param exists - Returns whether a key currently exists in the store.
+   */
+  constructor(exists: (key: string) => boolean) {
+    this.#exists = exists;
   }
 
-  /** A key came into being. */
+  /** Notes that a key was created. */
   add(key: string): void {
     const parent = parentOf(key);
     const group = this.#groups.get(parent);
-    if (group === undefined) this.#groups.set(parent, { sorted: new SortedKeys(), fresh: [key], gone: 0 });
-    else group.fresh.push(key);
+    if (group === undefined) this.#groups.set(parent, { sorted: new SortedKeys(), unsorted: [key], deleted: 0 });
+    else group.unsorted.push(key);
   }
 
-  /** A key has ceased to be. */
+  /** Notes that a key was deleted. */
   remove(key: string): void {
     const group = this.#groups.get(parentOf(key));
     if (group === undefined || group.sorted.remove(key)) return;
-    group.gone += 1;
-    if (group.gone > toleratedGone + group.fresh.length / 2) {
-      group.fresh = this.#presentOnce(group.fresh);
-      group.gone = 0;
+    group.deleted += 1;
+    if (group.deleted > toleratedDeletions + group.unsorted.length / 2) {
+      group.unsorted = this.#filterExisting(group.unsorted);
+      group.deleted = 0;
     }
   }
 
-  /** At most `limit` keys that start with `prefix`, in order, after (not including) `after`. */
+  /** Returns up to `limit` keys that start with `prefix` and sort after `after`, in order. */
   page(prefix: string, after: string | undefined, limit: number): string[] {
     const found: string[] = [];
     let groups = 0;
@@ -58,18 +61,18 @@ export class KeyIndex {
       found.push(...group.sorted.page(prefix, after, limit));
       groups += 1;
     }
-    // The keys of one parent may lie among those of another, as a/b/1 between a/b and a/c.
+    // The keys of different parents can interleave: a/b/1 sorts between a/b and a/c.
     return groups < 2 ? found : found.toSorted((a, b) => (a < b ? -1 : 1)).slice(0, limit);
   }
 
   #sort(group: Group): void {
-    if (group.fresh.length === 0) return;
-    group.sorted.addAll(this.#presentOnce(group.fresh).toSorted((a, b) => (a < b ? -1 : 1)));
-    group.fresh = [];
-    group.gone = 0;
+    if (group.unsorted.length === 0) return;
+    group.sorted.addAll(this.#filterExisting(group.unsorted).toSorted((a, b) => (a < b ? -1 : 1)));
+    group.unsorted = [];
+    group.deleted = 0;
   }
 
-  #presentOnce(keys: readonly string[]): string[] {
-    return [...new Set(keys)].filter((key) => this.#isThere(key));
+  #filterExisting(keys: readonly string[]): string[] {
+    return [...new Set(keys)].filter((key) => this.#exists(key));
   }
 }

@@ -1,6 +1,6 @@
 /**
- * The memory store: the port's meaning in one file, for transient installations, tests and as the reference for others. Values are copied on the way in and on
- * the way out.
+ * Implements the store in memory, for transient installations and tests, and as the reference for other stores. Values
+ * are copied when they are written and when they are read.
  * @module
  */
 import { ProblemError } from '@letterlock/protocol';
@@ -25,27 +25,27 @@ function checkSignal(options: CallOptions | undefined): void {
   }
 }
 
-interface Kept {
+interface StoredValue {
   readonly place: Place;
   readonly length: number;
   readonly createRevision: number;
   readonly modRevision: number;
 }
 
-/** One thread and no await between test and write: every call is atomic. */
+/** An in-memory store. Every call is atomic, because there is no `await` between its compares and its writes. */
 export class MemoryStore implements Store {
-  readonly #entries = new Map<string, Kept>();
+  readonly #entries = new Map<string, StoredValue>();
   readonly #values = new ValueArena();
   readonly #keys = new KeyIndex((key) => this.#entries.has(key));
-  /** An empty etcd is at revision 1, so that 0 always means "no such key". */
+  /** The current revision. It starts at 1, as in etcd, so that revision 0 always means "no such key". */
   #revision = 1;
 
-  /** Revision of the last transaction that changed something. */
+  /** The revision of the last transaction that changed something. */
   get revision(): number {
     return this.#revision;
   }
 
-  /** Keys stored now. */
+  /** The number of keys in the store. */
   get size(): number {
     return this.#entries.size;
   }
@@ -73,7 +73,7 @@ export class MemoryStore implements Store {
     return { succeeded, revision: this.#revision, entries };
   }
 
-  /** All entries in key order, bytes as they are kept. */
+  /** Yields all entries in key order, with their raw stored bytes. */
   *dump(): Generator<Entry> {
     let after: string | undefined;
     for (;;) {
@@ -88,9 +88,9 @@ export class MemoryStore implements Store {
   }
 
   #entryAt(key: string): Entry | undefined {
-    const kept = this.#entries.get(key);
-    if (kept === undefined) return undefined;
-    const { place, length, createRevision, modRevision } = kept;
+    const stored = this.#entries.get(key);
+    if (stored === undefined) return undefined;
+    const { place, length, createRevision, modRevision } = stored;
     return { key, value: this.#values.get(place, length), createRevision, modRevision };
   }
 
@@ -100,7 +100,7 @@ export class MemoryStore implements Store {
     return compare.is === '=' ? revision === compare.revision : revision > compare.revision;
   }
 
-  /** Before any write of the same transaction, so that a get sees the state before it. */
+  /** Runs a transaction's gets. Call it before the writes, because a get must see the state before the transaction. */
   #read(operations: readonly Operation[]): (Entry | undefined)[] {
     const found: (Entry | undefined)[] = [];
     for (const operation of operations) {
@@ -126,7 +126,7 @@ export class MemoryStore implements Store {
           modRevision: revision,
         });
       } else {
-        // As in etcd: deleting what is not there changes nothing, not even the revision.
+        // As in etcd, deleting a missing key changes nothing, not even the revision.
         if (before === undefined) continue;
         this.#entries.delete(key);
         this.#keys.remove(key);

@@ -1,4 +1,7 @@
-/** A store that goes backwards, and all that only looks like it. @module */
+/**
+ * Tests real rollbacks, and situations that only resemble one.
+ * @module
+ */
 import { describe, expect, test } from '@jest/globals';
 import { MemoryStore } from './memory-store.ts';
 import { noticeRollback } from './notice-rollback.ts';
@@ -13,32 +16,32 @@ async function write(store: Store, count = 1): Promise<void> {
   for (let written = 0; written < count; written += 1) await store.transact({ compare: [], then: [put] });
 }
 
-/** What answers can be changed for an older one, and held back after it was made. */
+/** A store that can be swapped for an older one, and that can delay a response after computing it. */
 class Replaceable implements Store {
   inner: Store = new MemoryStore();
-  /** The next answer waits for this. */
+  /** The promise that the next response waits for. */
   hold: Promise<void> | undefined;
 
-  range: Store['range'] = async (request) => this.#answer(this.inner.range(request));
-  transact: Store['transact'] = async (transaction) => this.#answer(this.inner.transact(transaction));
+  range: Store['range'] = async (request) => this.#respond(this.inner.range(request));
+  transact: Store['transact'] = async (transaction) => this.#respond(this.inner.transact(transaction));
 
-  async #answer<T>(made: Promise<T>): Promise<T> {
+  async #respond<T>(pending: Promise<T>): Promise<T> {
     const { hold } = this;
     this.hold = undefined;
-    const answer = await made;
+    const response = await pending;
     await hold;
-    return answer;
+    return response;
   }
 }
 
-function noticing(isServing = true) {
+function createDetector(isServing = true) {
   const inner = new Replaceable();
-  let told = 0;
+  let rollbacks = 0;
   const store = noticeRollback(inner, () => {
-    told += 1;
+    rollbacks += 1;
     return isServing;
   });
-  return { inner, store, told: () => told };
+  return { inner, store, rollbacks: () => rollbacks };
 }
 
 describe('noticeRollback()', () => {
@@ -46,37 +49,37 @@ describe('noticeRollback()', () => {
     { name: 'a read', call: (store: Store) => store.range({ key }) },
     { name: 'a page', call: (store: Store) => store.range({ prefix: key, limit: 1 }) },
     { name: 'a transaction', call: (store: Store) => store.transact(read) },
-  ])('tells of an older store at once, and keeps back $name from it', async ({ call }) => {
-    const { inner, store, told } = noticing();
+  ])('reports a rollback immediately and rejects $name', async ({ call }) => {
+    const { inner, store, rollbacks } = createDetector();
     await write(store, 5);
     inner.inner = new MemoryStore();
     await write(inner.inner, 2);
     await expect(call(store)).rejects.toMatchObject({ code: 'unavailable', reason: 'store_rolled_back' });
-    expect(told()).toBe(1);
-    // From then on the older state is the one that counts: an unseal reads it.
+    expect(rollbacks()).toBe(1);
+    // The older state is now the baseline, so that an unseal can read it.
     await call(store);
-    expect(told()).toBe(1);
+    expect(rollbacks()).toBe(1);
   });
 
-  test('tells once when several calls were under way', async () => {
-    const { inner, store, told } = noticing();
+  test('reports a rollback once when several calls are in flight', async () => {
+    const { inner, store, rollbacks } = createDetector();
     await write(store, 5);
     inner.inner = new MemoryStore();
-    const answers = await Promise.allSettled([store.range({ key }), store.transact(read), store.range({ key })]);
-    expect(answers.map(({ status }) => status)).toEqual(['rejected', 'rejected', 'rejected']);
-    expect(told()).toBe(1);
+    const responses = await Promise.allSettled([store.range({ key }), store.transact(read), store.range({ key })]);
+    expect(responses.map(({ status }) => status)).toEqual(['rejected', 'rejected', 'rejected']);
+    expect(rollbacks()).toBe(1);
   });
 
-  test('gives the answer to who has no keys', async () => {
-    const { inner, store, told } = noticing(false);
+  test('returns the response when the callback returns false', async () => {
+    const { inner, store, rollbacks } = createDetector(false);
     await write(store, 5);
     inner.inner = new MemoryStore();
     expect((await store.range({ key })).entries).toEqual([]);
-    expect(told()).toBe(1);
+    expect(rollbacks()).toBe(1);
   });
 
-  test('takes an answer that another one overtook for what it is', async () => {
-    const { inner, store, told } = noticing();
+  test('does not mistake an out-of-order response for a rollback', async () => {
+    const { inner, store, rollbacks } = createDetector();
     await write(store);
     const held = Promise.withResolvers<void>();
     inner.hold = held.promise;
@@ -84,11 +87,11 @@ describe('noticeRollback()', () => {
     await write(store, 3);
     held.resolve();
     expect((await early).revision).toBeLessThan((await store.range({ key })).revision);
-    expect(told()).toBe(0);
+    expect(rollbacks()).toBe(0);
   });
 
-  test('an answer of before the rollback, which came after it, says nothing about the store since', async () => {
-    const { inner, store, told } = noticing();
+  test('does not raise the baseline for a response that predates the rollback', async () => {
+    const { inner, store, rollbacks } = createDetector();
     await write(store, 5);
     const held = Promise.withResolvers<void>();
     inner.hold = held.promise;
@@ -98,18 +101,18 @@ describe('noticeRollback()', () => {
     held.resolve();
     await early;
     await store.range({ key });
-    expect(told()).toBe(1);
+    expect(rollbacks()).toBe(1);
   });
 
-  test('a lost answer is no rollback, nor is what is found after it', async () => {
+  test('does not mistake lost requests or responses for a rollback', async () => {
     const memory = new MemoryStore();
     const faulty = new FaultyStore(memory, ({ index }) => (['none', 'answer_lost', 'lost'] as const)[index] ?? 'none');
-    let told = 0;
-    const store = noticeRollback(faulty, () => (told += 1) > 0);
+    let rollbacks = 0;
+    const store = noticeRollback(faulty, () => (rollbacks += 1) > 0);
     await write(store);
     await expect(write(store)).rejects.toMatchObject({ reason: 'store_no_answer' });
     await expect(write(store)).rejects.toMatchObject({ reason: 'store_no_answer' });
     await write(store);
-    expect(told).toBe(0);
+    expect(rollbacks).toBe(0);
   });
 });

@@ -1,39 +1,39 @@
 /**
- * Notices when the store shows an older state than it has shown before: a backup was put in its place, or what it knew is lost. Answers may overtake each
- * other: each is compared with what was known when it was asked for.
+ * Detects when the store goes back to an older revision, for example after a backup was restored or data was lost.
+ * Responses can arrive out of order, so each is compared with the revision known when its request was sent.
  * @module
  */
 import { ProblemError, rolledBackReason } from '@letterlock/protocol';
 import type { Store } from './store.ts';
 
-/** Reads are linearizable and revisions only grow, so whatever an answer showed, a later question must find. */
-interface Known {
+/** The highest revision seen. Reads are linearizable and revisions only grow, so no later request may see less. */
+interface Baseline {
   revision: number;
   isDistrusted: boolean;
 }
 
 /**
- * A store whose answers are compared with those before.
- * @param rolledBack - told once for each time that it went backwards, before anybody gets that answer; false: the answer may be used,
- * and the older state is the one that counts from now on. Else the caller hears 'unavailable'.
+ * Wraps a store so that it detects rollbacks. After a rollback, the older revision becomes the new baseline.
+ * @param onRollback - Called once per rollback, before any caller receives the older response. Return true to fail the
+ * affected calls with 'unavailable', or false to let their responses through.
  */
-export function noticeRollback(store: Store, rolledBack: () => boolean): Store {
-  /** Another one after each rollback, since calls under way say nothing about what comes after it. */
-  let current: Known = { revision: 0, isDistrusted: false };
-  const compare = async <T extends { readonly revision: number }>(ask: () => Promise<T>): Promise<T> => {
-    const known = current;
-    const least = known.revision;
-    const answer = await ask();
-    if (answer.revision >= least) {
-      known.revision = Math.max(known.revision, answer.revision);
-      return answer;
+export function noticeRollback(store: Store, onRollback: () => boolean): Store {
+  /** The baseline is replaced after each rollback, so that calls that were already in flight cannot raise it again. */
+  let current: Baseline = { revision: 0, isDistrusted: false };
+  const compare = async <T extends { readonly revision: number }>(send: () => Promise<T>): Promise<T> => {
+    const baseline = current;
+    const minRevision = baseline.revision;
+    const response = await send();
+    if (response.revision >= minRevision) {
+      baseline.revision = Math.max(baseline.revision, response.revision);
+      return response;
     }
-    if (known === current) {
-      current = { revision: answer.revision, isDistrusted: false };
-      known.isDistrusted = rolledBack();
+    if (baseline === current) {
+      current = { revision: response.revision, isDistrusted: false };
+      baseline.isDistrusted = onRollback();
     }
-    if (known.isDistrusted) throw new ProblemError('unavailable', { reason: rolledBackReason });
-    return answer;
+    if (baseline.isDistrusted) throw new ProblemError('unavailable', { reason: rolledBackReason });
+    return response;
   };
   return {
     range: (request, options) => compare(() => store.range(request, options)),

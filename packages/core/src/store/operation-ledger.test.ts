@@ -22,7 +22,7 @@ describe('OperationLedger', () => {
   const isApplied = async (once: OperationOnce) =>
     (await fixture.memory.range({ key: fixture.ledger.claim(once, nothing).readOtherwise })).entries.length === 1;
 
-  test('an operation is applied once', async () => {
+  test('applies an operation only once', async () => {
     const once = { oh: hash43('a'), exp: fixture.clock.nowSeconds() + 600, signers: [anna] };
     expect(await isApplied(once)).toBe(false);
     await apply('a', once.exp);
@@ -40,9 +40,9 @@ describe('OperationLedger', () => {
       });
 
     test.each([
-      { name: 'as it was', again: signers },
-      { name: 'with its signatures in another order', again: [ben, anna] },
-    ])('answers an operation again $name, and applies it once', async ({ again }) => {
+      { name: 'unchanged', again: signers },
+      { name: 'with its signatures in a different order', again: [ben, anna] },
+    ])('accepts an operation that is repeated $name, and applies it once', async ({ again }) => {
       const once = { oh: hash43('a'), exp: fixture.clock.nowSeconds() + 600, signers };
       await change(once);
       await fixture.memory.transact({ compare: [], then: [{ do: 'delete', key: put.key }] });
@@ -51,10 +51,10 @@ describe('OperationLedger', () => {
     });
 
     test.each([
-      { name: 'others', again: [anna, carla] },
-      { name: 'more', again: [anna, ben, carla] },
-      { name: 'fewer', again: [anna] },
-    ])('refuses it when $name signed it', async ({ again }) => {
+      { name: 'different admins', again: [anna, carla] },
+      { name: 'more admins', again: [anna, ben, carla] },
+      { name: 'fewer admins', again: [anna] },
+    ])('rejects a repeat that $name signed', async ({ again }) => {
       const once = { oh: hash43('a'), exp: fixture.clock.nowSeconds() + 600, signers };
       await change(once);
       await expect(change({ ...once, signers: again })).rejects.toEqual(
@@ -62,7 +62,7 @@ describe('OperationLedger', () => {
       );
     });
 
-    test('does not take another conflict for it', async () => {
+    test('rethrows a conflict that has another reason', async () => {
       const once = { oh: hash43('a'), exp: fixture.clock.nowSeconds() + 600, signers };
       await change(once);
       const other = new ProblemError('conflict', { reason: 'grants_limit' });
@@ -70,7 +70,7 @@ describe('OperationLedger', () => {
     });
   });
 
-  test('of two claims made before either was applied, only one transaction succeeds', async () => {
+  test('lets only one of two concurrent claims succeed', async () => {
     const once = { oh: hash43('a'), exp: fixture.clock.nowSeconds() + 600, signers: [anna] };
     const claims = [fixture.ledger.claim(once, nothing), fixture.ledger.claim(once, nothing)];
     const outcomes = [];
@@ -78,7 +78,7 @@ describe('OperationLedger', () => {
     expect(outcomes).toEqual([true, false]);
   });
 
-  test('is not forgotten while any clock within 300 s still accepts it, and then is', async () => {
+  test('retains a record until 300 s after the operation expires', async () => {
     const once = await apply('a', fixture.clock.nowSeconds() + 600);
     fixture.clock.advance(600 + 299);
     expect(await fixture.ledger.sweep({ limit: 10 })).toEqual({ deleted: 0, damaged: 0 });
@@ -88,7 +88,7 @@ describe('OperationLedger', () => {
     expect(await isApplied(once)).toBe(false);
   });
 
-  test('is not forgotten by a clock in doubt', async () => {
+  test('retains an expired record while the clock is in doubt', async () => {
     const once = await apply('a', fixture.clock.nowSeconds() + 600);
     fixture.clock.advance(86_400);
     fixture.clock.certain = undefined;
@@ -96,7 +96,7 @@ describe('OperationLedger', () => {
     expect(await isApplied(once)).toBe(true);
   });
 
-  test('a sweep goes on where it stopped, and leaves what is valid', async () => {
+  test('sweeps page by page and retains unexpired records', async () => {
     const now = fixture.clock.nowSeconds();
     for (let number = 0; number < 5; number += 1) await apply(`ended ${number}`, now);
     const valid = await apply('valid', now + 600);
@@ -113,7 +113,7 @@ describe('OperationLedger', () => {
     expect(fixture.memory.size).toBe(1);
   });
 
-  test('a damaged record is counted, kept, and holds up no other', async () => {
+  test('counts and retains a corrupt record, and continues the sweep', async () => {
     const now = fixture.clock.nowSeconds();
     for (let number = 0; number < 3; number += 1) await apply(`ended ${number}`, now);
     const { entries } = await fixture.memory.range({ prefix: fixture.barrier.keyOf('op'), limit: 1 });

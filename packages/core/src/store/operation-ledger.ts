@@ -1,5 +1,6 @@
 /**
- * Remembers which signed operations were applied, so that each is applied once, until no clock accepts it any more (docs/protocol.md#41-operations-of-admins).
+ * Records which signed admin operations were applied, so that none is applied twice. A record is retained until the
+ * operation has expired on every replica's clock (docs/protocol.md#41-operations-of-admins).
  * @module
  */
 import { array, hash, integer, isProblemError, lifetimes, object, ProblemError, seconds } from '@letterlock/protocol';
@@ -7,19 +8,19 @@ import { RecordKind, type SealedStore } from './record-kind.ts';
 import type { Clock, Compare, Transaction } from './store.ts';
 import { sweepPage, type SweepPage, type SweptPage } from './sweep-page.ts';
 
-/** What makes an operation this one. `oh`: hash of its payload; `exp`: its end, seconds; `signers`: ids of its admins. */
+/** Identifies a signed operation by its payload hash (`oh`), expiry time in seconds (`exp`) and signing admins. */
 export interface OperationOnce {
   readonly oh: string;
   readonly exp: number;
   readonly signers: readonly string[];
 }
 
-/** As many as there can be admins. */
-const signersLimit = 16;
-/** `by`: ids of the signers, sorted. */
+/** The maximum number of signers, which equals the maximum number of admins. */
+const maxSigners = 16;
+/** The ledger's records. `by` holds the sorted ids of the signers. */
 const operations = new RecordKind(
   'op',
-  object({ at: seconds, by: array(hash, signersLimit), exp: seconds, oh: hash, v: integer(1, 1) }),
+  object({ at: seconds, by: array(hash, maxSigners), exp: seconds, oh: hash, v: integer(1, 1) }),
   ({ oh }: { readonly oh: string }) => oh,
 );
 
@@ -27,20 +28,23 @@ export interface OperationLedgerOptions extends SealedStore {
   readonly clock: Clock;
 }
 
-/** The applied operations of one installation: records `op/<oh>`. */
+/** Tracks an installation's applied operations, in records under `op/<oh>`. */
 export class OperationLedger {
-  readonly #o: OperationLedgerOptions;
+  readonly #options: OperationLedgerOptions;
 
   constructor(options: OperationLedgerOptions) {
-    this.#o = options;
+    this.#options = options;
   }
 
-  /** The change that applies an operation, made so that it can do so once. What it finds at `readOtherwise` says that it was applied before. */
+  /**
+   * Extends a change so that it also records the operation, and fails if the operation is already recorded. If the
+   * transaction fails and the key in `readOtherwise` exists, the operation was applied earlier.
+   */
   claim<C extends Pick<Transaction, 'compare' | 'then'>>(
     { oh, exp, signers }: OperationOnce,
     change: C,
   ): C & { readonly readOtherwise: string } {
-    const { barrier, clock } = this.#o;
+    const { barrier, clock } = this.#options;
     const put = operations.put(barrier, { at: clock.nowSeconds(), by: signers.toSorted(), exp, oh, v: 1 });
     const unclaimed: Compare = { key: put.key, field: 'create', is: '=', revision: 0 };
     return {
@@ -52,8 +56,9 @@ export class OperationLedger {
   }
 
   /**
-   * Applies an operation. The same one again, by the same admins, does nothing and succeeds: the answer to the first may
-   * have been lost. @throws 'conflict' (reason operation_applied) for other signers, and what `apply` throws
+   * Applies an operation at most once. A repeat with the same signers succeeds without effect, because the first
+   * response may have been lost.
+   * @throws 'conflict' (reason `operation_applied`) for a repeat with different signers, and any error from `apply`.
    */
   async applyOnce(once: OperationOnce, apply: () => Promise<void>): Promise<void> {
     try {
@@ -65,22 +70,25 @@ export class OperationLedger {
   }
 
   async #isAppliedBy(once: OperationOnce): Promise<boolean> {
-    const { value } = await operations.read(this.#o, once);
+    const { value } = await operations.read(this.#options, once);
     return value?.by.join() === once.signers.toSorted().join();
   }
 
-  /** Deletes records of operations that no replica's clock can still accept. A damaged one stays: it still says that something was applied. */
+  /**
+   * Deletes the records of operations that have expired on every replica's clock. A corrupt record is not deleted,
+   * because it still shows that an operation was applied.
+   */
   async sweep(page: SweepPage): Promise<SweptPage> {
-    const certainSeconds = this.#o.clock.certainSeconds();
+    const certainSeconds = this.#options.clock.certainSeconds();
     if (certainSeconds === undefined) return { deleted: 0, damaged: 0 };
     const endSeconds = certainSeconds - lifetimes.issuedAtSkew;
-    return sweepPage(this.#o, operations, { ...page, isOver: ({ exp }) => exp <= endSeconds });
+    return sweepPage(this.#options, operations, { ...page, isOver: ({ exp }) => exp <= endSeconds });
   }
 }
 
-/** Tells a repeated operation from other conflicts. */
+/** The error reason that distinguishes a repeated operation from other conflicts. */
 export const appliedReason = 'operation_applied';
 
 export function alreadyApplied(): ProblemError {
-  return new ProblemError('conflict', { reason: appliedReason, detail: 'The operation was applied before' });
+  return new ProblemError('conflict', { reason: appliedReason, detail: 'The operation has already been applied' });
 }

@@ -18,7 +18,7 @@ async function put(record: Parameters<typeof pets.put>[1]): Promise<void> {
 }
 
 describe('RecordKind', () => {
-  test('reads what was put, without members that were undefined', async () => {
+  test('reads back a record without its undefined members', async () => {
     await put({ age: undefined, name: 'mia', v: 1 });
     const { value, unchanged } = await pets.read({ store, barrier }, { name: 'mia' });
     expect(value).toStrictEqual({ name: 'mia', v: 1 });
@@ -27,7 +27,7 @@ describe('RecordKind', () => {
     expect((await store.transact({ compare: [unchanged], then: [] })).succeeded).toBe(false);
   });
 
-  test('what is absent is unchanged until it is put', async () => {
+  test('treats a missing record as unchanged until it is written', async () => {
     const { value, unchanged } = await pets.read({ store, barrier }, { name: 'mia' });
     expect(value).toBeUndefined();
     expect((await store.transact({ compare: [unchanged], then: [] })).succeeded).toBe(true);
@@ -36,9 +36,9 @@ describe('RecordKind', () => {
   });
 
   test.each([
-    { name: 'of another version', record: { name: 'mia', v: 2 } },
-    { name: 'in the place of another', record: { name: 'tom', v: 1 } },
-  ])('refuses a record $name', async ({ record }) => {
+    { name: 'with an unknown version', record: { name: 'mia', v: 2 } },
+    { name: 'under the key of another record', record: { name: 'tom', v: 1 } },
+  ])('rejects a record $name', async ({ record }) => {
     const { value } = pets.put(barrier, record);
     const key = pets.keyOf(barrier, { name: 'mia' });
     await store.transact({ compare: [], then: [{ do: 'put', key, value }] });
@@ -46,7 +46,7 @@ describe('RecordKind', () => {
     await expect(pets.read({ store, barrier }, { name: 'mia' })).rejects.toMatchObject(refusal);
   });
 
-  test('lists all, or the keys below a name, and deletes those that are over', async () => {
+  test('lists records by prefix, and deletes those that match a predicate', async () => {
     await put({ age: 1, name: 'mia', v: 1 });
     await put({ age: 9, name: 'tom', v: 1 });
     expect((await store.range({ prefix: pets.prefix(barrier, 'cat'), limit: 9 })).entries).toHaveLength(2);
@@ -57,7 +57,7 @@ describe('RecordKind', () => {
     expect(names).toEqual(['mia']);
   });
 
-  test('a record that was put again while it was judged stays', async () => {
+  test('does not delete a record that was rewritten after it was read', async () => {
     await put({ age: 9, name: 'tom', v: 1 });
     const again = pets.put(barrier, { age: 0, name: 'tom', v: 1 });
     const meanwhile = {

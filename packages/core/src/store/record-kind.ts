@@ -1,26 +1,30 @@
-/** Records that lie below one path and can be listed without knowing their names; what is inside says in whose place each stands. @module */
+/**
+ * Stores encrypted records under one parent path, so that they can be listed without knowing their names. Each record
+ * contains its own name, which is checked against its key.
+ * @module
+ */
 import { integrity } from '@letterlock/crypto';
 import { type JcsObject, type Reader } from '@letterlock/protocol';
 import { everyEntry } from './every-entry.ts';
 import { openValue, putRecord, type Stored } from './sealed-record.ts';
 import type { Barrier, Compare, Entry, Operation, Store } from './store.ts';
 
-/** Where sealed records are. */
+/** A store, together with the barrier that encrypts its records. */
 export interface SealedStore {
   readonly store: Store;
   readonly barrier: Barrier;
 }
 
-/** A record to be written, whose absent members may be there as undefined. */
+/** A record to write, in which optional members may be explicitly undefined. */
 type Written<T> = { readonly [M in keyof T]: object extends Pick<T, M> ? T[M] | undefined : T[M] };
 
-/** A record as it was seen; `unchanged` makes a transaction depend on just this state. */
+/** A record as it was read. Add `unchanged` to a transaction's compares to require that it has not changed since. */
 export interface Found<T> {
   readonly value: T;
   readonly unchanged: Compare;
 }
 
-/** One kind of such records. `N`: what a record is named by. */
+/** Reads and writes one kind of encrypted record. `N` is the members that name a record, and `T` is the record. */
 export class RecordKind<N, T extends N & object> {
   readonly #parent: string;
   readonly #form: Reader<T>;
@@ -28,8 +32,10 @@ export class RecordKind<N, T extends N & object> {
   readonly #write: (record: object) => JcsObject;
 
   /**
-   * @param parent - the path that they lie below; all are sealed for it, so that who lists them need not know their names
-   * @param write - what `form` reads. Default: the record itself
+   * Defines a kind of record.
+   * @param parent - The parent path. All records are encrypted under this path, so that a listing can decrypt them
+   * without knowing their names.
+   * @param write - Converts a record to the JSON that `form` reads. By default, the record is written as it is.
    */
   constructor(
     parent: string,
@@ -43,7 +49,10 @@ export class RecordKind<N, T extends N & object> {
     this.#write = write;
   }
 
-  /** Of the keys of all records. @param below - only of those whose names begin with this segment */
+  /**
+   * Returns the store key prefix of these records.
+   * @param below - Limits the prefix to records whose names start with this segment.
+   */
   prefix(barrier: Barrier, below?: string): string {
     return `${barrier.keyOf(below === undefined ? this.#parent : `${this.#parent}/${below}`)}/`;
   }
@@ -56,14 +65,20 @@ export class RecordKind<N, T extends N & object> {
     return putRecord(barrier, this.#pathOf(record as T), this.#write(record), this.#parent);
   }
 
-  /** @throws 'internal' (reason storage_integrity) if the record is damaged or stands in another's place */
+  /**
+   * Decrypts and parses an entry.
+   * @throws 'internal' (reason `storage_integrity`) if the record is corrupt or stored under another record's key.
+   */
   open(barrier: Barrier, { key, value }: Pick<Entry, 'key' | 'value'>): T {
     const record = openValue(barrier, this.#parent, value, this.#form);
     if (this.keyOf(barrier, record) !== key) throw integrity();
     return record;
   }
 
-  /** @throws as `open`, 'unavailable' */
+  /**
+   * Reads one record by name.
+   * @throws 'unavailable', and the errors of `open`.
+   */
   async read({ store, barrier }: SealedStore, named: N): Promise<Stored<T>> {
     const key = this.keyOf(barrier, named);
     const [entry] = (await store.range({ key })).entries;
@@ -71,18 +86,28 @@ export class RecordKind<N, T extends N & object> {
     return { value: entry === undefined ? undefined : this.open(barrier, entry), unchanged };
   }
 
-  /** @throws as `open` */
+  /**
+   * Decrypts an entry, and pairs it with a compare on its revision.
+   * @throws The errors of `open`.
+   */
   found(barrier: Barrier, entry: Entry): Found<T> {
     const { key, modRevision: revision } = entry;
     return { value: this.open(barrier, entry), unchanged: { key, field: 'mod', is: '=', revision } };
   }
 
-  /** @param below - as of `prefix`. @throws as `read` */
+  /**
+   * Yields every record of this kind.
+   * @param below - Limits the listing to records whose names start with this segment.
+   * @throws The errors of `read`.
+   */
   async *every({ store, barrier }: SealedStore, below?: string): AsyncIterable<Found<T>> {
     for await (const entry of everyEntry(store, this.prefix(barrier, below))) yield this.found(barrier, entry);
   }
 
-  /** Each as it was seen: one that was written again meanwhile stays. @throws as `read` */
+  /**
+   * Deletes the records that match a predicate, except those that were rewritten after they were read.
+   * @throws The errors of `read`.
+   */
   async deleteWhere(place: SealedStore, isOver: (record: T) => boolean): Promise<void> {
     for await (const { value, unchanged } of this.every(place)) {
       if (!isOver(value)) continue;

@@ -1,15 +1,24 @@
-/** Reads and writes one sealed record under its logical path, with the revision that a change compares. @module */
+/**
+ * Reads and writes a single encrypted record by its logical path.
+ * @module
+ */
 import { integrity } from '@letterlock/crypto';
 import { canonicalBytes, parseCanonical, type JcsValue, type Reader } from '@letterlock/protocol';
 import type { Barrier, Compare, Operation, Store } from './store.ts';
 
-/** A record as read, or its absence; `unchanged` makes a transaction depend on just this state. */
+/**
+ * The result of reading a record that may not exist. Add `unchanged` to a transaction's compares to require that
+ * nothing has changed since the read.
+ */
 export interface Stored<T> {
   readonly value: T | undefined;
   readonly unchanged: Compare;
 }
 
-/** Reads a record. @throws 'internal' (reason storage_integrity), 'unavailable' */
+/**
+ * Reads and decrypts a record.
+ * @throws 'internal' (reason `storage_integrity`) if the record is corrupt, or 'unavailable'.
+ */
 export async function readRecord<T>(
   store: Store,
   barrier: Barrier,
@@ -25,7 +34,10 @@ export async function readRecord<T>(
   return { value: openValue(barrier, path, entry.value, reader), unchanged };
 }
 
-/** Writes a record. @param sealPath - bound into the record; default its own path. */
+/**
+ * Builds the operation that writes an encrypted record.
+ * @param sealPath - The path that the encryption binds the record to. It defaults to the record's own path.
+ */
 export function putRecord(
   barrier: Barrier,
   path: string,
@@ -35,7 +47,10 @@ export function putRecord(
   return { do: 'put', key: barrier.keyOf(path), value: barrier.seal(sealPath, canonicalBytes(value)) };
 }
 
-/** What a record says. @throws 'internal' (reason storage_integrity) */
+/**
+ * Decrypts and parses a stored value.
+ * @throws 'internal' (reason `storage_integrity`) if the value is corrupt.
+ */
 export function openValue<T>(barrier: Barrier, sealPath: string, record: Uint8Array, reader: Reader<T>): T {
   const clear = barrier.open(sealPath, record);
   try {

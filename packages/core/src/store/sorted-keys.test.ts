@@ -3,7 +3,7 @@ import fc from 'fast-check';
 import { SortedKeys } from './sorted-keys.ts';
 
 describe('SortedKeys', () => {
-  test('is a sorted set, whatever is added and removed', () => {
+  test('behaves as a sorted set after any sequence of additions and removals', () => {
     const step = fc.record({
       key: fc.string({ unit: fc.constantFrom('a', 'b', '/'), maxLength: 4 }),
       add: fc.boolean(),
@@ -33,21 +33,21 @@ describe('SortedKeys', () => {
     );
   });
 
-  test('stays sorted across many runs and while they empty', () => {
+  test('stays sorted as runs are split and emptied', () => {
     const keys = new SortedKeys();
     const all = Array.from({ length: 5000 }, (_, index) => String((index * 7919) % 5000).padStart(4, '0'));
     for (const key of all) keys.add(key);
     expect(keys.page('', undefined, 6000)).toEqual(all.toSorted());
-    const kept = all.filter((_, index) => index % 1000 === 0);
-    for (const key of all) if (!kept.includes(key)) keys.remove(key);
-    expect(keys.page('', undefined, 6000)).toEqual(kept.toSorted());
-    for (const key of kept) keys.remove(key);
+    const remaining = all.filter((_, index) => index % 1000 === 0);
+    for (const key of all) if (!remaining.includes(key)) keys.remove(key);
+    expect(keys.page('', undefined, 6000)).toEqual(remaining.toSorted());
+    for (const key of remaining) keys.remove(key);
     expect(keys.page('', undefined, 6000)).toEqual([]);
     keys.add('again');
     expect(keys.page('', undefined, 6000)).toEqual(['again']);
   });
 
-  test('tells whether a key to remove was there', () => {
+  test('returns whether a removed key was in the set', () => {
     const keys = new SortedKeys();
     keys.add('b');
     expect(['a', 'b', 'b', 'c'].map((key) => keys.remove(key))).toEqual([false, true, false, false]);
@@ -58,7 +58,7 @@ describe('SortedKeys', () => {
     { name: 'many among few', before: 30, added: 3000 },
     { name: 'as many as there are', before: 2000, added: 2000 },
     { name: 'none', before: 5, added: 0 },
-  ])('adds sorted keys at once: $name', ({ before, added }) => {
+  ])('adds a sorted batch: $name', ({ before, added }) => {
     const keys = new SortedKeys();
     const nameOf = (index: number) => String((index * 7919) % 100_003).padStart(6, '0');
     const all = Array.from({ length: before + added }, (_, index) => nameOf(index));

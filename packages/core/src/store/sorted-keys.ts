@@ -1,10 +1,14 @@
-/** A set of keys in order: a list of short sorted runs, so that adding costs a binary search and a move within one run. @module */
+/**
+ * Implements a sorted set of keys as a list of short sorted runs. An insert costs a binary search and a shift within
+ * one run.
+ * @module
+ */
 
-/** A run is cut in two when it grows beyond this; half of it is moved on average, which at this length is one short memmove. */
-const longestRun = 512;
+/** The length above which a run is split in two. An insert shifts half a run on average, which is one short memmove. */
+const maxRunLength = 512;
 
-/** Index of the first item that is not smaller than `key`, or the length. */
-function firstNotBelow(run: readonly string[], key: string): number {
+/** Returns the index of the first item that is not smaller than `key`, or the run's length if there is none. */
+function findLowerBound(run: readonly string[], key: string): number {
   let low = 0;
   let high = run.length;
   while (low < high) {
@@ -15,34 +19,34 @@ function firstNotBelow(run: readonly string[], key: string): number {
   return low;
 }
 
-/** Keys are compared by UTF-16 code unit, which for ASCII is byte order. */
+/** A sorted set of keys. Keys are compared by UTF-16 code unit, which equals byte order for ASCII. */
 export class SortedKeys {
   #runs: string[][] = [[]];
   #size = 0;
 
-  /** Adds keys that are sorted and not in the set. */
+  /** Adds several keys, which must be sorted and must not be in the set yet. */
   addAll(keys: readonly string[]): void {
-    // From here on, merging everything costs less than finding each place.
+    // For a batch this large, one merge is faster than inserting each key.
     if (keys.length * 8 > this.#size) this.#merge(keys);
     else for (const key of keys) this.add(key);
   }
 
-  /** Adds a key that is not in the set. */
+  /** Adds a key, which must not be in the set yet. */
   add(key: string): void {
-    const index = this.#runOf(key);
+    const index = this.#findRun(key);
     const run = this.#runs[index]!;
-    const at = firstNotBelow(run, key);
+    const at = findLowerBound(run, key);
     this.#size += 1;
     if (at === run.length) run.push(key);
     else run.splice(at, 0, key);
-    if (run.length > longestRun) this.#runs.splice(index + 1, 0, run.splice(longestRun / 2));
+    if (run.length > maxRunLength) this.#runs.splice(index + 1, 0, run.splice(maxRunLength / 2));
   }
 
-  /** Removes a key; false if it is not in the set. */
+  /** Removes a key, and returns whether it was in the set. */
   remove(key: string): boolean {
-    const index = this.#runOf(key);
+    const index = this.#findRun(key);
     const run = this.#runs[index]!;
-    const at = firstNotBelow(run, key);
+    const at = findLowerBound(run, key);
     if (run[at] !== key) return false;
     run.splice(at, 1);
     this.#size -= 1;
@@ -50,12 +54,12 @@ export class SortedKeys {
     return true;
   }
 
-  /** At most `limit` keys that start with `prefix`, in order, after (not including) `after`. */
+  /** Returns up to `limit` keys that start with `prefix` and sort after `after`, in order. */
   page(prefix: string, after: string | undefined, limit: number): string[] {
     const start = after === undefined || after < prefix ? prefix : after;
     const found: string[] = [];
-    let index = this.#runOf(start);
-    let at = firstNotBelow(this.#runs[index]!, start);
+    let index = this.#findRun(start);
+    let at = findLowerBound(this.#runs[index]!, start);
     while (index < this.#runs.length && found.length < limit) {
       const run = this.#runs[index]!;
       for (; at < run.length && found.length < limit; at += 1) {
@@ -74,7 +78,7 @@ export class SortedKeys {
     const runs: string[][] = [[]];
     let next = 0;
     const append = (key: string): void => {
-      if (runs.at(-1)!.length >= longestRun / 2) runs.push([]);
+      if (runs.at(-1)!.length >= maxRunLength / 2) runs.push([]);
       runs.at(-1)!.push(key);
     };
     for (const run of this.#runs) {
@@ -88,8 +92,8 @@ export class SortedKeys {
     this.#size += keys.length;
   }
 
-  /** Index of the last run whose first key is not above `key`, else of the first run. */
-  #runOf(key: string): number {
+  /** Returns the index of the last run whose first key is not greater than `key`, or 0 if there is none. */
+  #findRun(key: string): number {
     let low = 1;
     let high = this.#runs.length;
     while (low < high) {

@@ -1,20 +1,23 @@
 /**
- * The ports of what decisions need. The store: linearizable reads and single compare-and-swap transactions over revisions, as etcd has them; adapters do not
- * retry, lock or lease, and an unknown outcome is resolved by reading. The barrier before it, and the clock, which decisions never read themselves.
+ * Defines the interfaces through which the core reaches storage and time.
+ * - The store offers linearizable reads and compare-and-swap transactions on revisions, as etcd does. Implementations
+ *   never retry, lock or lease. A caller resolves an unknown outcome by reading.
+ * - The barrier encrypts records before they reach the store.
+ * - The clock is injected, so that the core never reads the system time.
  * @module
  */
 
-/** One stored key; revisions are of the whole store and only grow. */
+/** One stored key and its value. Revisions are counted across the whole store and only grow. */
 export interface Entry {
   readonly key: string;
   readonly value: Uint8Array;
-  /** Revision of the transaction that created the key, after its last deletion. */
+  /** The revision of the transaction that created the key, or recreated it after its last deletion. */
   readonly createRevision: number;
-  /** Revision of the last transaction that put the key. */
+  /** The revision of the last transaction that wrote the key. */
   readonly modRevision: number;
 }
 
-/** One key, or a page of the keys with a prefix in byte order, after (not including) a key. */
+/** A request for one key, or for a page of the keys under a prefix, in byte order and starting after `after`. */
 export type RangeRequest =
   { readonly key: string } | { readonly prefix: string; readonly limit: number; readonly after?: string | undefined };
 export interface RangeResponse {
@@ -23,7 +26,7 @@ export interface RangeResponse {
   readonly revision: number;
 }
 
-/** A key that does not exist has revision 0 in both fields. */
+/** A condition on a key's revision. A key that does not exist has revision 0 in both fields. */
 export interface Compare {
   readonly key: string;
   readonly field: 'create' | 'mod';
@@ -34,7 +37,10 @@ export type Operation =
   | { readonly do: 'put'; readonly key: string; readonly value: Uint8Array }
   | { readonly do: 'delete'; readonly key: string }
   | { readonly do: 'get'; readonly key: string };
-/** All compares hold: `then`; otherwise: `otherwise`. Atomic; a key may be written once in it; a `get` sees the state before. */
+/**
+ * An atomic transaction. It runs `then` if all compares hold, and `otherwise` if not. A branch may write each key only
+ * once, and a `get` sees the state before the transaction.
+ */
 export interface Transaction {
   readonly compare: readonly Compare[];
   readonly then: readonly Operation[];
@@ -43,46 +49,53 @@ export interface Transaction {
 export interface TransactionResponse {
   readonly succeeded: boolean;
   readonly revision: number;
-  /** One for each `get` that ran, in order; undefined for a key that does not exist. */
+  /** The result of each `get` that ran, in order. The result is undefined for a key that does not exist. */
   readonly entries: readonly (Entry | undefined)[];
 }
 export interface CallOptions {
   readonly signal?: AbortSignal | undefined;
 }
 
-/** @throws 'unavailable' when the store does not answer; the outcome of a transaction is then unknown. */
+/**
+ * A key-value store with etcd's semantics.
+ * @throws 'unavailable' if the store does not respond. The outcome of a transaction is then unknown.
+ */
 export interface Store {
   range(request: RangeRequest, options?: CallOptions): Promise<RangeResponse>;
   transact(transaction: Transaction, options?: CallOptions): Promise<TransactionResponse>;
 }
 
-/** Stands between decisions and the store, so that keys hold no names and values no clear text. It takes logical paths, not store keys. */
+/** Encrypts records and hides their names before they reach the store. It takes logical paths, not store keys. */
 export interface Barrier {
-  /** Store key of a logical path: `sys/…` literal, all other segments HMACed one by one. */
+  /** Returns the store key for a logical path. `sys/…` paths stay readable. In others, each segment is an HMAC. */
   keyOf(path: string): string;
-  /** Encrypts one record, bound to its path. */
+  /** Encrypts one record and binds it to its path. */
   seal(path: string, plaintext: Uint8Array): Uint8Array;
-  /** Decrypts one record. @throws 'internal' (reason storage_integrity) if it was changed or belongs to another path. */
+  /**
+   * Decrypts one record.
+   * @throws 'internal' (reason `storage_integrity`) if the record was modified or belongs to another path.
+   */
   open(path: string, record: Uint8Array): Uint8Array;
 }
 
-/** What a machine has. */
+/** A machine's wall clock and monotonic clock. */
 export interface MachineClock {
-  /** Seconds since 1970-01-01T00:00:00Z, integer. */
+  /** Returns the Unix time in whole seconds. */
   nowSeconds(): number;
-  /** Seconds on a clock that cannot step back, integer, from an arbitrary start. */
+  /** Returns whole seconds since an arbitrary start, on a clock that never goes back. */
   monotonicSeconds(): number;
 }
 
-/** What decisions are given: it also knows which time has come for certain. */
+/** The clock that the core uses. In addition to the machine's time, it knows which time has passed for certain. */
 export interface Clock extends MachineClock {
   /**
-   * The time by which what is over may be destroyed: never later than `nowSeconds`, which may refuse, but must not destroy.
-   * Undefined while the clock is in doubt: then nothing is destroyed because time has passed.
+   * Returns the time that has certainly passed, which is never later than `nowSeconds`. Use this time to delete expired
+   * data. Use `nowSeconds` only to refuse requests, because a refusal does no permanent harm.
+   * @returns Undefined while the clock is in doubt. Nothing may then be deleted because of its age.
    */
   certainSeconds(): number | undefined;
 }
 
-/** What callers are told whose answer depends on it. */
+/** The error detail for a request whose result depends on a clock that is in doubt. */
 export const clockInDoubt =
-  'It is over by the clock of the server, which is in doubt: nothing was deleted; try again when an operator has looked at it';
+  "It has expired according to the server's clock, but that clock may be wrong, so nothing was deleted; try again after an operator has checked the clock";

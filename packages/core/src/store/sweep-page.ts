@@ -1,22 +1,28 @@
-/** Deletes the records of one page whose time is over. @module */
+/**
+ * Deletes expired records, one page at a time.
+ * @module
+ */
 import { isProblemError } from '@letterlock/protocol';
 import type { RecordKind, SealedStore } from './record-kind.ts';
 
 export interface SweepPage {
   readonly limit: number;
-  /** Where the page before ended. Default: the beginning. */
+  /** The last key of the previous page. Omit it to start at the beginning. */
   readonly after?: string;
 }
 
 export interface SweptPage {
   readonly deleted: number;
-  /** Records that could not be opened: their number is for an alarm, the sweep goes on. */
+  /** The number of records that could not be decrypted. They are counted for alerting and do not stop the sweep. */
   readonly damaged: number;
-  /** Where the next page begins; absent at the end. */
+  /** The `after` value for the next page. It is absent on the last page. */
   readonly after?: string;
 }
 
-/** @throws 'unavailable', 'sealed' */
+/**
+ * Deletes the records in one page for which `isOver` returns true.
+ * @throws 'unavailable' or 'sealed'.
+ */
 export async function sweepPage<T extends object>(
   { store, barrier }: SealedStore,
   kind: Pick<RecordKind<T, T>, 'prefix' | 'open'>,
@@ -26,9 +32,9 @@ export async function sweepPage<T extends object>(
   const report = { deleted: 0, damaged: 0 };
   for (const entry of entries) {
     const { key, modRevision } = entry;
-    const found = judge(() => isOver(kind.open(barrier, entry)));
+    const found = classifyRecord(() => isOver(kind.open(barrier, entry)));
     if (found === 'damaged') report.damaged += 1;
-    if (found !== 'over') continue;
+    if (found !== 'expired') continue;
     const { succeeded } = await store.transact({
       compare: [{ key, field: 'mod', is: '=', revision: modRevision }],
       then: [{ do: 'delete', key }],
@@ -39,9 +45,9 @@ export async function sweepPage<T extends object>(
   return hasMore && after !== undefined ? { ...report, after } : report;
 }
 
-function judge(isOver: () => boolean): 'over' | 'kept' | 'damaged' {
+function classifyRecord(isOver: () => boolean): 'expired' | 'live' | 'damaged' {
   try {
-    return isOver() ? 'over' : 'kept';
+    return isOver() ? 'expired' : 'live';
   } catch (error) {
     if (isProblemError(error) && error.code !== 'sealed') return 'damaged';
     throw error;

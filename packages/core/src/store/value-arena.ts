@@ -1,39 +1,42 @@
 /**
- * Where the memory store keeps values: packed into large blocks, because an array of its own costs 300 bytes and a visit by the garbage collector for each
- * value. Views of its blocks stay inside, and the bytes of what was freed are overwritten.
+ * Holds the memory store's values, packed into large blocks. A separate array for each value would cost 300 bytes of
+ * overhead and extra garbage collection work. Views of the blocks are never exposed, and freed bytes are zeroed.
  * @module
  */
 
 const blockBytes = 1_048_576;
-/** Sizes are rounded up to a multiple of this, one free list for each. */
+/** The allocation unit. Sizes are rounded up to a multiple of it, and each size has its own free list. */
 const grainBytes = 64;
-/** Longer values get an array of their own, for which 300 bytes are little. */
-const longestPacked = 4096;
+/** The size above which a value gets its own array, because 300 bytes of overhead no longer matter. */
+const maxPackedBytes = 4096;
 
-/** At least one, so that an empty value has a place as well. */
-function grainsOf(length: number): number {
+/** Returns the number of allocation units for a length. It is at least 1, so that an empty value has a location too. */
+function countGrains(length: number): number {
   return Math.max(1, Math.ceil(length / grainBytes));
 }
 
-/** Where a value lies; valid until it is freed. */
+/** The location of a value. It is valid until the value is freed. */
 export type Place = number | Uint8Array;
 
-/** Copies in and copies out. Freed bytes are zeroed at once: an envelope that was burned is gone, not merely unreachable. */
+/**
+ * Stores copies of byte arrays. Freed bytes are zeroed immediately, so that a destroyed envelope is erased from memory
+ * instead of waiting for the garbage collector.
+ */
 export class ValueArena {
   readonly #blocks: Uint8Array[] = [];
-  /** Freed places of each size, in grains. */
-  readonly #free: number[][] = Array.from({ length: longestPacked / grainBytes + 1 }, () => []);
-  /** First unused byte of the last block. */
+  /** The free lists, indexed by size in allocation units. */
+  readonly #free: number[][] = Array.from({ length: maxPackedBytes / grainBytes + 1 }, () => []);
+  /** The offset of the first unused byte in the last block. */
   #used = blockBytes;
 
   put(value: Uint8Array): Place {
-    if (value.length > longestPacked) return new Uint8Array(value);
-    const place = this.#allocate(grainsOf(value.length));
+    if (value.length > maxPackedBytes) return new Uint8Array(value);
+    const place = this.#allocate(countGrains(value.length));
     this.#blockOf(place).set(value, place % blockBytes);
     return place;
   }
 
-  /** A copy. `length`: as it was put. */
+  /** Returns a copy of a value. `length` must be the length of the value that was stored. */
   get(place: Place, length: number): Uint8Array {
     if (typeof place !== 'number') return new Uint8Array(place);
     const offset = place % blockBytes;
@@ -47,7 +50,7 @@ export class ValueArena {
     }
     const offset = place % blockBytes;
     this.#blockOf(place).fill(0, offset, offset + length);
-    this.#free[grainsOf(length)]!.push(place);
+    this.#free[countGrains(length)]!.push(place);
   }
 
   #allocate(grains: number): number {

@@ -1,17 +1,20 @@
-/** A store whose process is killed at one of its calls: before the call reaches the store, or before its answer comes back. @module */
+/**
+ * Simulates a process that is killed during a chosen store call.
+ * @module
+ */
 import type { CallOptions, RangeRequest, RangeResponse, Store, Transaction, TransactionResponse } from '../store.ts';
 
-/** `before`: the store never hears of the call. `after`: it was done, but nobody heard the answer. */
+/** When to crash: `before` the call reaches the store, or `after` it is applied but before the response arrives. */
 export interface CrashPoint {
-  /** Counts calls from 0. */
+  /** The index of the call, starting at 0. */
   readonly call: number;
   readonly when: 'before' | 'after';
 }
 
-/** What a run ends with when the process was killed in it. */
+/** The result of `CrashingStore.run` when the process was killed. */
 export const killed = Symbol('killed');
 
-/** The store as one process sees it, up to its death. */
+/** A store wrapper that never responds again once it reaches the crash point. */
 export class CrashingStore implements Store {
   readonly #inner: Store;
   readonly #at: CrashPoint;
@@ -25,26 +28,26 @@ export class CrashingStore implements Store {
   }
 
   range(request: RangeRequest, options?: CallOptions): Promise<RangeResponse> {
-    return this.#pass(() => this.#inner.range(request, options));
+    return this.#forward(() => this.#inner.range(request, options));
   }
 
   transact(transaction: Transaction, options?: CallOptions): Promise<TransactionResponse> {
-    return this.#pass(() => this.#inner.transact(transaction, options));
+    return this.#forward(() => this.#inner.transact(transaction, options));
   }
 
-  /** Lets the process run until it is through or killed. */
+  /** Runs `work` until it completes or the process is killed. */
   async run<T>(work: () => Promise<T>): Promise<T | typeof killed> {
     return Promise.race([work(), this.#death.promise]);
   }
 
-  async #pass<T>(call: () => Promise<T>): Promise<T> {
+  async #forward<T>(call: () => Promise<T>): Promise<T> {
     const index = this.#calls;
     this.#calls += 1;
     if (index === this.#at.call && this.#at.when === 'before') this.#die();
-    if (this.#isDead) return nothing();
-    const answer = await call();
+    if (this.#isDead) return hangForever();
+    const response = await call();
     if (index === this.#at.call && this.#at.when === 'after') this.#die();
-    return this.#isDead ? nothing() : answer;
+    return this.#isDead ? hangForever() : response;
   }
 
   #die(): void {
@@ -53,6 +56,6 @@ export class CrashingStore implements Store {
   }
 }
 
-function nothing(): Promise<never> {
+function hangForever(): Promise<never> {
   return new Promise(() => {});
 }

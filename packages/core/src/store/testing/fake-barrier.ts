@@ -1,4 +1,7 @@
-/** A barrier for tests: hides names and contents and notices changes, with keys that everybody can read here. @module */
+/**
+ * Provides a barrier for tests. It hides names and contents and detects changes, but its keys are not secret.
+ * @module
+ */
 import { sha256 } from '@letterlock/crypto';
 import { ProblemError } from '@letterlock/protocol';
 import type { Barrier } from '../store.ts';
@@ -10,7 +13,7 @@ function hashedSegment(segmentPath: string): string {
   return sha256(`fake barrier segment ${segmentPath}`).subarray(0, 16).toString('base64url');
 }
 
-/** Passes the contract of the port. Salts are counted, so that a run gives the same bytes each time. */
+/** A fake that satisfies the barrier contract. Its salts come from a counter, so every run produces the same bytes. */
 export class FakeBarrier implements Barrier {
   #sealed = 0n;
 
@@ -46,7 +49,7 @@ function tagOf(path: string, body: Uint8Array): Buffer {
   return hash.subarray(0, tagBytes);
 }
 
-/** Exclusive-or with a pad that depends on path and salt; the same call masks and unmasks. */
+/** XORs a record with a pad derived from its path and salt. Applying it twice restores the record. */
 function mask(record: Uint8Array, path: string): void {
   const salt = Buffer.from(record.subarray(0, saltBytes)).toString('hex');
   const pad = sha256(`fake barrier pad ${salt} ${path}`);

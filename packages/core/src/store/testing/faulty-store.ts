@@ -1,26 +1,32 @@
-/** A store that fails as networks do: before, after, late, or by telling of a second attempt. @module */
+/**
+ * Injects network faults into store calls.
+ * @module
+ */
 import { ProblemError } from '@letterlock/protocol';
 import type { CallOptions, RangeRequest, RangeResponse, Store, Transaction, TransactionResponse } from '../store.ts';
 
 /**
- * `lost`: nothing happens, the caller hears nothing. `answer_lost`: it happens, the caller hears nothing.
- * `late`: the caller hears nothing, and it happens at `deliverLate`. `delayed`: it happens and is answered at `release`.
- * `sent_twice`: it happens, is sent again, and the caller hears the second answer.
+ * The faults that a call can suffer.
+ * - `lost`: the call is not applied, and the caller gets no response.
+ * - `answer_lost`: the call is applied, but the caller gets no response.
+ * - `late`: the caller gets no response, and the call is applied later, by `deliverLate`.
+ * - `delayed`: the call waits for `release`, and then completes normally.
+ * - `sent_twice`: the call is sent twice, and the caller gets the second response.
  */
 export const faults = ['lost', 'answer_lost', 'late', 'delayed', 'sent_twice'] as const;
 export type Fault = (typeof faults)[number] | 'none';
 
 export interface StoreCall {
-  /** Counts calls from 0. */
+  /** The index of the call, starting at 0. */
   readonly index: number;
   readonly transaction: Transaction | undefined;
 }
 
-function noAnswer(): ProblemError {
+function createNoResponseError(): ProblemError {
   return new ProblemError('unavailable', { reason: 'store_no_answer' });
 }
 
-/** Wraps a store; `choose` decides for every call. A range can be lost or delayed; the other faults leave it alone. */
+/** Wraps a store and injects the fault that `choose` returns for each call. Only `lost` and `delayed` affect ranges. */
 export class FaultyStore implements Store {
   readonly #inner: Store;
   #calls = 0;
@@ -33,39 +39,39 @@ export class FaultyStore implements Store {
     this.choose = choose;
   }
 
-  /** Calls so far. */
+  /** The number of calls so far. */
   get calls(): number {
     return this.#calls;
   }
 
   async range(request: RangeRequest, options?: CallOptions): Promise<RangeResponse> {
     const fault = this.#next(undefined);
-    if (fault === 'lost') throw noAnswer();
+    if (fault === 'lost') throw createNoResponseError();
     if (fault === 'delayed') await this.#wait();
     return this.#inner.range(request, options);
   }
 
   async transact(transaction: Transaction, options?: CallOptions): Promise<TransactionResponse> {
     const fault = this.#next(transaction);
-    if (fault === 'lost') throw noAnswer();
+    if (fault === 'lost') throw createNoResponseError();
     if (fault === 'late') {
       this.#late.push(transaction);
-      throw noAnswer();
+      throw createNoResponseError();
     }
     if (fault === 'delayed') await this.#wait();
     const response = await this.#inner.transact(transaction, options);
-    if (fault === 'answer_lost') throw noAnswer();
+    if (fault === 'answer_lost') throw createNoResponseError();
     return fault === 'sent_twice' ? this.#inner.transact(transaction, options) : response;
   }
 
-  /** Lets all late transactions arrive, in the order in which they were sent. */
+  /** Applies all late transactions, in the order in which they were sent. */
   async deliverLate(): Promise<void> {
     for (const transaction of this.#late.splice(0)) await this.#inner.transact(transaction);
   }
 
-  /** Lets all delayed calls go on. */
+  /** Resumes all delayed calls. */
   release(): void {
-    for (const goOn of this.#waiting.splice(0)) goOn();
+    for (const resume of this.#waiting.splice(0)) resume();
   }
 
   #next(transaction: Transaction | undefined): Fault {

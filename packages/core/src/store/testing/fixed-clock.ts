@@ -1,11 +1,14 @@
-/** A clock for tests, moved by hand. @module */
+/**
+ * Provides a clock that tests control.
+ * @module
+ */
 import type { Clock } from '../store.ts';
 
-/** Starts at a fixed time; the wall clock may be stepped back, the monotonic clock only runs forward. */
+/** A clock that starts at a fixed time. Its wall clock can be set back, but its monotonic clock only moves forward. */
 export class FixedClock implements Clock {
   #now: number;
   #monotonic = 0;
-  /** What has come for certain. `undefined`: the clock is in doubt. */
+  /** The value that `certainSeconds` returns. Set it to undefined to simulate a clock that is in doubt. */
   certain: number | 'now' | undefined = 'now';
 
   constructor(startSeconds = 1_790_000_000) {
@@ -24,14 +27,14 @@ export class FixedClock implements Clock {
     return this.certain === 'now' ? this.#now : this.certain;
   }
 
-  /** Lets time pass on both clocks. */
+  /** Advances both clocks. */
   advance(seconds: number): void {
     if (seconds < 0) throw new RangeError('Cannot advance a clock backwards');
     this.#now += seconds;
     this.#monotonic += seconds;
   }
 
-  /** Steps the wall clock alone, in either direction. */
+  /** Moves only the wall clock, in either direction. */
   step(seconds: number): void {
     this.#now += seconds;
   }

@@ -1,8 +1,11 @@
-/** A store that remembers every transaction that happened, for tests that compare what was done with what was recorded. @module */
+/**
+ * Logs every transaction that writes to a store, so that tests can compare the changes with the audit trail.
+ * @module
+ */
 import type { CallOptions, RangeRequest, RangeResponse, Store, Transaction, TransactionResponse } from '../store.ts';
 
 export interface JournalEntry {
-  /** Keys put and deleted, in the order of the operations. */
+  /** The keys that were written, in the order of the operations. */
   readonly puts: readonly string[];
   readonly deletes: readonly string[];
 }

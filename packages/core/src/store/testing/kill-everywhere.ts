@@ -1,30 +1,37 @@
-/** Kills the process of one operation at each of its store calls, lets a new process finish it, and holds what is stored against what was recorded. @module */
+/**
+ * Kills an operation at each of its store calls in turn, and lets a new process finish it. It then compares the stored
+ * changes with the audit records.
+ * @module
+ */
 import { parseCanonical } from '@letterlock/protocol';
 import type { AuditRecord } from '../../audit/record.ts';
 import type { Barrier, Store } from '../store.ts';
 import { CrashingStore, killed } from './crashing-store.ts';
 import { JournalStore, type JournalEntry } from './journal-store.ts';
 
-/** One life of the service. */
+/** One simulated server process. */
 export interface CrashProcess {
   readonly replica: string;
   readonly lastSeq: () => number;
-  /** From the start to the end of the operation; the same operation in every process. */
+  /** Runs the operation from start to finish. Every process runs the same operation. */
   readonly run: () => Promise<unknown>;
 }
 
-/** What an operation needs, prepared without any crash. */
+/** The setup and the assertions for one operation. The setup itself runs without crashes. */
 export interface CrashScene {
-  /** A process of its own. @param name - 11 characters, its replica id where the process does not choose one */
+  /**
+   * Starts a new process.
+   * @param name - The replica id (11 characters), unless the process chooses its own.
+   */
   readonly start: (store: Store, name: string) => CrashProcess;
-  /** For reading audit records; asked after the last process has run through. */
+  /** Returns the barrier that decrypts the audit records. It is called after the last process has finished. */
   readonly barrier: () => Barrier;
   readonly isChange: (entry: JournalEntry) => boolean;
-  /** Acts whose records stand for such changes. */
+  /** The audit acts that record the changes that `isChange` selects. */
   readonly acts: readonly AuditRecord['act'][];
-  /** Fails when something is stored by halves; asked after every crash and at the end. */
+  /** Asserts that no change is partly stored. It is called after every crash and at the end. */
   readonly expectWhole: () => Promise<void>;
-  /** Fails unless the operation has happened, and for its owner alone; asked at the end. */
+  /** Asserts that the operation took effect, and only for its owner. It is called at the end. */
   readonly expectDone: () => Promise<void>;
 }
 
@@ -32,37 +39,40 @@ export interface KillTally {
   readonly kills: number;
   readonly changes: number;
   readonly records: number;
-  /** Changes that no record stands for. */
+  /** The number of changes that have no audit record. */
   readonly missing: number;
 }
 
-/** @param prepare - makes the scene over a store of its own */
+/**
+ * Runs an operation once for every possible crash point, and counts its changes and audit records.
+ * @param prepare - Sets up the operation on a new store.
+ */
 export async function killEverywhere(
   prepare: (journal: JournalStore) => Promise<CrashScene>,
   openStore: () => Store,
 ): Promise<KillTally> {
   let tally: KillTally = { kills: 0, changes: 0, records: 0, missing: 0 };
   for (const when of ['before', 'after'] as const) {
-    for (let call = 0, isThrough = false; !isThrough; call += 1) {
+    for (let call = 0, hasCompleted = false; !hasCompleted; call += 1) {
       const journal = new JournalStore(openStore());
       const scene = await prepare(journal);
       journal.journal.length = 0;
       const crashing = new CrashingStore(journal, { call, when });
       const processes = [scene.start(crashing, 'FIRSTAAAAAA')];
-      isThrough = (await crashing.run(processes[0]!.run)) !== killed;
+      hasCompleted = (await crashing.run(processes[0]!.run)) !== killed;
       await scene.expectWhole();
-      if (!isThrough) {
+      if (!hasCompleted) {
         processes.push(scene.start(journal, 'SECONDAAAAA'));
         await processes[1]!.run();
         await scene.expectWhole();
       }
       await scene.expectDone();
-      const records = (await recordsOf(journal, scene.barrier(), processes)).filter(
+      const records = (await readAuditRecords(journal, scene.barrier(), processes)).filter(
         ({ act, outcome }) => outcome === 'ok' && scene.acts.includes(act),
       ).length;
       const changes = journal.journal.filter(scene.isChange).length;
       tally = {
-        kills: tally.kills + (isThrough ? 0 : 1),
+        kills: tally.kills + (hasCompleted ? 0 : 1),
         changes: tally.changes + changes,
         records: tally.records + records,
         missing: tally.missing + Math.max(0, changes - records),
@@ -72,13 +82,13 @@ export async function killEverywhere(
   return tally;
 }
 
-/** `state changes = audit records, 0 missing` with its counts. */
+/** Formats a tally as one summary line. */
 export function tallyLine(name: string, { kills, changes, records, missing }: KillTally): string {
   const sign = changes === records ? '=' : '!=';
   return `${name}: killed ${kills} times, ${changes} state changes ${sign} ${records} audit records, ${missing} missing`;
 }
 
-async function recordsOf(
+async function readAuditRecords(
   store: Store,
   barrier: Barrier,
   processes: readonly CrashProcess[],

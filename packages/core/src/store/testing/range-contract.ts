@@ -1,8 +1,11 @@
-/** The part of the store's contract that is about reading one key, or the keys of a prefix page by page. @module */
+/**
+ * Tests the part of the store contract that covers reading one key or paging through a prefix.
+ * @module
+ */
 import { beforeEach, describe, expect, test } from '@jest/globals';
 import type { Operation, Store, TransactionResponse } from '../store.ts';
 
-/** What the contract works with: operations on keys of one test, by the ends of their names. */
+/** The store under test, with helpers that address the current test's keys by their suffix. */
 interface ContractStore {
   readonly store: () => Store;
   readonly key: (suffix: string) => string;
@@ -25,40 +28,40 @@ export function describeRanges({ store, key, put, remove, write }: ContractStore
 
     beforeEach(() => write(...suffixes.map((suffix) => put(suffix, suffix))));
 
-    test('of one key gives that key alone', async () => {
+    test('returns only the requested key', async () => {
       const { entries, hasMore } = await store().range({ key: key('a') });
       expect(entries.map((entry) => entry.key)).toEqual([key('a')]);
       expect(hasMore).toBe(false);
     });
 
-    test('of an absent key gives nothing', async () => {
+    test('returns nothing for a missing key', async () => {
       expect(await store().range({ key: key('absent') })).toMatchObject({ entries: [], hasMore: false });
     });
 
-    test('of a prefix gives its keys in byte order', async () => {
+    test('returns the keys under a prefix in byte order', async () => {
       expect(await pageOf('', 100)).toEqual({ keys: suffixes.toSorted(), hasMore: false });
       expect(await pageOf('a/', 100)).toEqual({ keys: ['a/1', 'a/10', 'a/2'], hasMore: false });
       expect(await pageOf('absent', 100)).toEqual({ keys: [], hasMore: false });
     });
 
-    test('says whether there is more than the limit', async () => {
+    test('reports whether more keys follow the limit', async () => {
       expect(await pageOf('a/', 2)).toEqual({ keys: ['a/1', 'a/10'], hasMore: true });
       expect(await pageOf('a/', 3)).toEqual({ keys: ['a/1', 'a/10', 'a/2'], hasMore: false });
     });
 
-    test('goes on after a key, whether that key exists or not', async () => {
+    test('continues after a key, whether or not that key exists', async () => {
       expect(await pageOf('a/', 2, 'a/1')).toEqual({ keys: ['a/10', 'a/2'], hasMore: false });
       expect(await pageOf('a/', 1, 'a/1')).toEqual({ keys: ['a/10'], hasMore: true });
       expect(await pageOf('a/', 2, 'a/11')).toEqual({ keys: ['a/2'], hasMore: false });
       expect(await pageOf('a/', 2, 'a/2')).toEqual({ keys: [], hasMore: false });
     });
 
-    test('does not leave the prefix when the key to go on after lies outside', async () => {
+    test('stays within the prefix when `after` is outside it', async () => {
       expect(await pageOf('a/', 9, 'a')).toEqual({ keys: ['a/1', 'a/10', 'a/2'], hasMore: false });
       expect(await pageOf('a/', 9, 'b')).toEqual({ keys: [], hasMore: false });
     });
 
-    test('visits every key exactly once, page by page, also when others come and go', async () => {
+    test('visits every key exactly once while other keys are added and removed', async () => {
       const visited: string[] = [];
       let after: string | undefined;
       for (let page = 0; ; page += 1) {
@@ -71,11 +74,11 @@ export function describeRanges({ store, key, put, remove, write }: ContractStore
       expect(visited).toEqual(suffixes.toSorted());
     });
 
-    test.each([0, -1, 1.5, Number.NaN])('refuses the limit %d', async (limit) => {
+    test.each([0, -1, 1.5, Number.NaN])('rejects the limit %d', async (limit) => {
       await expect(store().range({ prefix: key(''), limit })).rejects.toThrow('limit');
     });
 
-    test('refuses when its signal was aborted before', async () => {
+    test('rejects a call whose signal is already aborted', async () => {
       await expect(store().range({ key: key('a') }, { signal: AbortSignal.abort() })).rejects.toMatchObject({
         code: 'unavailable',
       });

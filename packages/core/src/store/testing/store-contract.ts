@@ -1,4 +1,7 @@
-/** The contract suite of the store port: the meaning that core relies on, the same file for every store. @module */
+/**
+ * Tests the behaviour that the core requires of every `Store` implementation.
+ * @module
+ */
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { randomIdentifier } from '@letterlock/crypto';
 import { encodeUtf8 } from '@letterlock/protocol';
@@ -7,10 +10,10 @@ import { describeRanges } from './range-contract.ts';
 
 const text = new TextDecoder();
 
-/** Runs the contract; `close` is called after each test. */
+/** Defines the contract tests. `close` is called after each test. */
 export function describeStoreContract(
   name: string,
-  makeStore: () => Promise<Store>,
+  createStore: () => Promise<Store>,
   close: (store: Store) => Promise<void> = async () => {},
 ): void {
   describe(`${name} as a Store`, () => {
@@ -38,13 +41,13 @@ export function describeStoreContract(
     };
 
     beforeEach(async () => {
-      store = await makeStore();
+      store = await createStore();
       prefix = `contract/${randomIdentifier()}/`;
     });
     afterEach(() => close(store));
 
     describe('revisions', () => {
-      test('creation and last change are the revision of the transaction', async () => {
+      test('are set from the transactions that created and last changed a key', async () => {
         const created = await write(put('a', '1'));
         expect(await read('a')).toMatchObject({ createRevision: created.revision, modRevision: created.revision });
         const changed = await write(put('a', '2'));
@@ -52,19 +55,19 @@ export function describeStoreContract(
         expect(await read('a')).toMatchObject({ createRevision: created.revision, modRevision: changed.revision });
       });
 
-      test('are one for all keys of a transaction', async () => {
+      test('are the same for all keys of a transaction', async () => {
         const { revision } = await write(put('a', '1'), put('b', '2'));
         expect(await read('a')).toMatchObject({ modRevision: revision });
         expect(await read('b')).toMatchObject({ modRevision: revision });
       });
 
-      test('of one key do not move when another is put', async () => {
+      test('of one key do not change when another key is written', async () => {
         const first = await write(put('a', '1'));
         await write(put('b', '2'));
         expect(await read('a')).toMatchObject({ modRevision: first.revision });
       });
 
-      test('begin anew after a deletion', async () => {
+      test('are reset when a deleted key is recreated', async () => {
         const first = await write(put('a', '1'));
         await write(remove('a'));
         const second = await write(put('a', '2'));
@@ -72,7 +75,7 @@ export function describeStoreContract(
         expect(await read('a')).toMatchObject({ createRevision: second.revision, modRevision: second.revision });
       });
 
-      test('grow by a change and by nothing else', async () => {
+      test('increase only when something changes', async () => {
         const before = (await write(put('a', '1'))).revision;
         expect((await store.range({ key: key('a') })).revision).toBe(before);
         expect((await write(get('a'))).revision).toBe(before);
@@ -108,7 +111,7 @@ export function describeStoreContract(
         expect(succeeded).toBe(holds);
       });
 
-      test('all must hold', async () => {
+      test('fails the transaction unless all compares hold', async () => {
         await write(put('a', '1'));
         const { succeeded } = await store.transact({
           compare: [compare('a', 'create', '>', 0), compare('b', 'create', '>', 0)],
@@ -120,12 +123,12 @@ export function describeStoreContract(
     });
 
     describe('transact()', () => {
-      test('runs then, and not otherwise, when the compares hold', async () => {
+      test('runs only `then` when the compares hold', async () => {
         await store.transact({ compare: [], then: [put('a', 'then')], otherwise: [put('a', 'otherwise')] });
         expect(await valueOf('a')).toBe('then');
       });
 
-      test('runs otherwise, and not then, when one does not', async () => {
+      test('runs only `otherwise` when a compare fails', async () => {
         const response = await store.transact({
           compare: [compare('a', 'create', '>', 0)],
           then: [put('a', 'then'), put('b', 'then')],
@@ -136,7 +139,7 @@ export function describeStoreContract(
         expect(await valueOf('b')).toBeUndefined();
       });
 
-      test('without otherwise changes nothing when a compare does not hold', async () => {
+      test('changes nothing when a compare fails and there is no `otherwise`', async () => {
         const response = await store.transact({
           compare: [compare('a', 'create', '>', 0)],
           then: [put('a', '1'), get('a')],
@@ -145,7 +148,7 @@ export function describeStoreContract(
         expect(await valueOf('a')).toBeUndefined();
       });
 
-      test('a get sees the state before, wherever it stands', async () => {
+      test('lets a get see the state before the transaction, regardless of its position', async () => {
         await write(put('a', 'before'), put('b', 'before'));
         const { entries } = await write(put('a', 'after'), get('a'), get('b'), remove('b'), get('absent'));
         expect(entries.map((entry) => (entry === undefined ? undefined : text.decode(entry.value)))).toEqual([
@@ -157,14 +160,14 @@ export function describeStoreContract(
         expect(await valueOf('b')).toBeUndefined();
       });
 
-      test('a get gives the whole entry', async () => {
+      test('returns the whole entry for a get', async () => {
         const { revision } = await write(put('a', 'value'));
         const { entries } = await write(get('a'));
         expect(entries).toHaveLength(1);
         expect(entries[0]).toMatchObject({ key: key('a'), createRevision: revision, modRevision: revision });
       });
 
-      test('of many at once, exactly one creates a key', async () => {
+      test('lets exactly one of many concurrent transactions create a key', async () => {
         const responses = await Promise.all(
           Array.from({ length: 50 }, (_, index) =>
             store.transact({
@@ -177,31 +180,31 @@ export function describeStoreContract(
         const winners = responses.flatMap(({ succeeded }, index) => (succeeded ? [index] : []));
         expect(winners).toHaveLength(1);
         expect(await valueOf('once')).toBe(String(winners[0]));
-        const toldByLosers = responses.flatMap(({ succeeded, entries }) =>
+        const seenByLosers = responses.flatMap(({ succeeded, entries }) =>
           succeeded ? [] : [text.decode(entries[0]?.value)],
         );
-        expect(new Set(toldByLosers)).toEqual(new Set([String(winners[0])]));
+        expect(new Set(seenByLosers)).toEqual(new Set([String(winners[0])]));
       });
 
-      test('keeps any bytes', async () => {
+      test('stores arbitrary bytes', async () => {
         const value = Uint8Array.from({ length: 256 }, (_, index) => index);
         await store.transact({ compare: [], then: [{ do: 'put', key: key('bytes'), value }] });
         expect(Array.from((await read('bytes'))?.value ?? [])).toEqual(Array.from(value));
       });
 
-      test('keeps an empty value', async () => {
+      test('stores an empty value', async () => {
         await write(put('empty', ''));
         expect((await read('empty'))?.value).toHaveLength(0);
       });
 
-      test('keeps the value as it was when it was put', async () => {
+      test('is unaffected when the caller modifies a value after writing it', async () => {
         const value = encodeUtf8('before');
         await store.transact({ compare: [], then: [{ do: 'put', key: key('a'), value }] });
         value.fill(0);
         expect(await valueOf('a')).toBe('before');
       });
 
-      test('is not changed by who changes what it gave out', async () => {
+      test('is unaffected when the caller modifies a returned value', async () => {
         await write(put('a', 'before'));
         const given = [
           await read('a'),
@@ -217,7 +220,7 @@ export function describeStoreContract(
         { name: 'two puts', then: ['put', 'put'] },
         { name: 'a put and a delete', then: ['put', 'delete'] },
         { name: 'two deletes', then: ['delete', 'delete'] },
-      ])('refuses $name of one key', async ({ then }) => {
+      ])('rejects $name of the same key', async ({ then }) => {
         const operations = then.map((each) => (each === 'put' ? put('a', '1') : remove('a')));
         await expect(write(...operations)).rejects.toThrow('written twice');
         await expect(
@@ -225,15 +228,15 @@ export function describeStoreContract(
         ).rejects.toThrow('written twice');
       });
 
-      test('refuses more than 128 operations', async () => {
+      test('rejects more than 128 operations', async () => {
         await expect(write(...Array.from({ length: 129 }, (_, index) => get(`k${index}`)))).rejects.toThrow('128');
       });
 
-      test.each(['', 'white space', 'non-ascii-é'])('refuses the key "%s"', async (bad) => {
+      test.each(['', 'white space', 'non-ascii-é'])('rejects the key "%s"', async (bad) => {
         await expect(store.transact({ compare: [], then: [{ do: 'get', key: bad }] })).rejects.toThrow('store key');
       });
 
-      test('does nothing when its signal was aborted before', async () => {
+      test('does nothing when its signal is already aborted', async () => {
         const signal = AbortSignal.abort();
         await expect(store.transact({ compare: [], then: [put('a', '1')] }, { signal })).rejects.toMatchObject({
           code: 'unavailable',
