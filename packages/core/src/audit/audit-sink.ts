@@ -1,34 +1,40 @@
 /**
- * The port of audit sinks: what copies the lines of the trail to where others keep them. No request waits for it: the store holds every record, and a sink
- * follows.
+ * Defines the interface of audit sinks, which copy the audit trail to external storage. Requests never wait for a sink:
+ * the store holds every record, and sinks catch up from it.
  * @module
  */
 
-/** Where a line stands in the store, so that a sink which fell behind can read it again. */
+/** Identifies an audit line in the store, so that a sink that fell behind can read it again. */
 export type AuditPlace =
-  /** `of`: a process that has ended; without it, this one. */
+  /** A record. `of` names the stopped replica that wrote it, and is absent for this replica's own records. */
   { readonly of?: string; readonly seq: number } | { readonly checkpoint: number };
 
-/** One line without its end: a record's canonical bytes, or `{"ckpt":…,"key":…}`. */
+/** One audit line without its line break: either a record's canonical JSON or `{"ckpt":…,"key":…}`. */
 export interface AuditLine {
   readonly place: AuditPlace;
   readonly text: string;
 }
 
-/** The first record of one process, and the first checkpoint, that a sink was given and has not written; Infinity for none. */
+/**
+ * The numbers of the first record (of one replica) and the first checkpoint that a sink has received but not yet
+ * written. Each is Infinity if nothing is pending.
+ */
 export interface SinkBacklog {
   readonly record: number;
   readonly checkpoint: number;
 }
 
 export interface AuditSink {
-  /** Takes the next line; must neither throw nor wait. */
+  /** Queues the next line. It must not throw or block. */
   take(line: AuditLine): void;
-  /** @param of - as in a place */
+  /**
+   * Returns what the sink has not yet written.
+   * @param of - The stopped replica whose records to consider. Omit it for this replica's own records.
+   */
   backlog(of?: string): SinkBacklog;
 }
 
-/** Of what a sink has yet to write. */
+/** Computes a sink's backlog from the lines that it has not yet written. */
 export function backlogOf(places: Iterable<AuditPlace>, of?: string): SinkBacklog {
   let [record, checkpoint] = [Infinity, Infinity];
   for (const place of places) {

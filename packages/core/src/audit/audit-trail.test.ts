@@ -30,7 +30,7 @@ async function recordAt(seq: number): Promise<AuditRecord | undefined> {
   return entry === undefined ? undefined : (parseCanonical(barrier.open(path, entry.value)) as unknown as AuditRecord);
 }
 
-/** Every number is stored, listed as void by a stored record, or still open. */
+/** Returns the sequence numbers that are neither stored nor listed as void by a stored record. */
 async function unaccounted(): Promise<number[]> {
   const numbers = Array.from({ length: trail.lastSeq }, (_, index) => index + 1);
   const records = await Promise.all(numbers.map((seq) => recordAt(seq)));
@@ -43,19 +43,19 @@ function commit(prepared: PreparedAudit, at: FaultyStore | MemoryStore = store) 
 }
 
 describe('AuditTrail', () => {
-  test('numbers from 1, seals the whole record at its path', async () => {
+  test('numbers records from 1 and stores each one encrypted at its path', async () => {
     await commit(trail.prepare(openFacts));
     expect(await recordAt(1)).toEqual({ ...openFacts, v: 1, rep: replica, seq: 1, at: clock.nowSeconds(), void: [] });
     expect(trail.prepare(openFacts).seq).toBe(2);
   });
 
-  test('takes nothing from a caller’s object but the facts', async () => {
-    const more = { ...openFacts, content: 'must not be kept' };
+  test("ignores extra members of the caller's facts", async () => {
+    const more = { ...openFacts, content: 'must not be stored' };
     await trail.record(store, more);
     expect(await recordAt(1)).not.toHaveProperty('content');
   });
 
-  test('lists a number whose transaction did not happen in the next record', async () => {
+  test('lists the number of an unapplied transaction as void in the next record', async () => {
     trail.settle(trail.prepare(openFacts), 'not_applied');
     await trail.record(store, openFacts);
     expect(await recordAt(2)).toMatchObject({ seq: 2, void: [1] });
@@ -63,14 +63,14 @@ describe('AuditTrail', () => {
     expect(await recordAt(3)).toMatchObject({ void: [] });
   });
 
-  test('lists it again when the record that listed it did not happen either', async () => {
+  test('lists a void number again when the record that listed it was not applied either', async () => {
     trail.settle(trail.prepare(openFacts), 'not_applied');
     trail.settle(trail.prepare(openFacts), 'not_applied');
     await trail.record(store, openFacts);
     expect(await recordAt(3)).toMatchObject({ void: [1, 2] });
   });
 
-  test('keeps a record from being listed after it was settled as applied', async () => {
+  test('does not void a record that was already settled as applied', async () => {
     const prepared = trail.prepare(openFacts);
     trail.settle(prepared, 'applied');
     trail.settle(prepared, 'not_applied');
@@ -78,7 +78,7 @@ describe('AuditTrail', () => {
     expect(await recordAt(2)).toMatchObject({ void: [] });
   });
 
-  test('lists at most 256 numbers in a record and forgets none', async () => {
+  test('lists at most 256 void numbers in a record, and the rest in the next', async () => {
     for (let count = 0; count < 300; count += 1) trail.settle(trail.prepare(openFacts), 'not_applied');
     await trail.record(store, openFacts);
     await trail.record(store, openFacts);
@@ -86,7 +86,7 @@ describe('AuditTrail', () => {
     expect(await unaccounted()).toEqual([]);
   });
 
-  test('takes no number and forgets none when the barrier does not seal', async () => {
+  test('neither uses nor loses a number when the service is sealed', async () => {
     let isSealed = false;
     const sealing = new AuditTrail({
       replica,
@@ -108,7 +108,7 @@ describe('AuditTrail', () => {
     expect(await recordAt(2)).toMatchObject({ void: [1] });
   });
 
-  test('a number can be stored once', async () => {
+  test('stores a sequence number only once', async () => {
     const prepared = trail.prepare(openFacts);
     expect((await commit(prepared)).succeeded).toBe(true);
     expect(await commit(prepared)).toMatchObject({ succeeded: false, entries: [expect.anything()] });
@@ -116,7 +116,7 @@ describe('AuditTrail', () => {
 });
 
 describe('AuditTrail.resolve()', () => {
-  test('fills a number that was not stored, and what is under way can never be applied', async () => {
+  test('fills an unstored number, so that the delayed transaction can never be applied', async () => {
     store.choose = () => 'late';
     const prepared = trail.prepare(openFacts);
     await expect(commit(prepared)).rejects.toThrow(unavailable);
@@ -134,7 +134,7 @@ describe('AuditTrail.resolve()', () => {
     expect(trail.openOutcomes).toBe(0);
   });
 
-  test('finds a number that was stored, and leaves it', async () => {
+  test('leaves a record unchanged when it turns out to be stored', async () => {
     store.choose = () => 'answer_lost';
     const prepared = trail.prepare(openFacts);
     await expect(commit(prepared)).rejects.toThrow(unavailable);
@@ -145,7 +145,7 @@ describe('AuditTrail.resolve()', () => {
     expect(trail.openOutcomes).toBe(0);
   });
 
-  test('keeps what a lost record would have listed', async () => {
+  test('carries over the void numbers that a lost record would have listed', async () => {
     trail.settle(trail.prepare(openFacts), 'not_applied');
     trail.settle(trail.prepare(openFacts), 'unknown');
     await trail.resolve(store, { limit: 10 });
@@ -155,7 +155,7 @@ describe('AuditTrail.resolve()', () => {
     expect(await unaccounted()).toEqual([]);
   });
 
-  test('settles no more than its limit, and keeps the rest when the store does not answer', async () => {
+  test('resolves at most `limit` records, and leaves the rest open when the store does not respond', async () => {
     for (let count = 0; count < 5; count += 1) trail.settle(trail.prepare(openFacts), 'unknown');
     expect(await trail.resolve(store, { limit: 2 })).toBe(2);
     store.choose = () => 'lost';
@@ -163,7 +163,7 @@ describe('AuditTrail.resolve()', () => {
     expect(trail.openOutcomes).toBe(3);
   });
 
-  test('4,096 open numbers block the trail until they are settled', async () => {
+  test('blocks the trail at 4,096 unknown outcomes until one is resolved', async () => {
     for (let count = 0; count < 4096; count += 1) trail.settle(trail.prepare(openFacts), 'unknown');
     expect(trail.isBlocked).toBe(true);
     expect(() => trail.prepare(openFacts)).toThrow(
@@ -175,19 +175,19 @@ describe('AuditTrail.resolve()', () => {
 });
 
 describe('AuditTrail.record()', () => {
-  test('stores a record of its own', async () => {
+  test('stores a record that accompanies no change', async () => {
     await trail.record(store, { ...openFacts, outcome: 'refused', reason: 'not_a_party' });
     expect(await recordAt(1)).toMatchObject({ outcome: 'refused', reason: 'not_a_party' });
   });
 
-  test('believes its own record more than a reply to a second sending', async () => {
+  test('succeeds when a resent transaction reports failure but the record is stored', async () => {
     store.choose = () => 'sent_twice';
     await expect(trail.record(store, openFacts)).resolves.toBeUndefined();
     expect(await unaccounted()).toEqual([]);
   });
 
   test.each(faults.filter((fault) => fault !== 'delayed' && fault !== 'sent_twice'))(
-    'throws when the store does not answer (%s), and every number is accounted for later',
+    'throws when the store does not respond (%s), and accounts for every number later',
     async (fault: Fault) => {
       store.choose = () => fault;
       await expect(trail.record(store, openFacts)).rejects.toThrow(unavailable);

@@ -1,6 +1,6 @@
 /**
- * The one chain of checkpoints of the installation as this process sees it (docs/adr/0006): each look compares it with what was seen
- * before, since nothing in the store may be acted on once it went backwards.
+ * Tracks the installation's single chain of audit checkpoints (docs/adr/0006). Every read is compared with the previous
+ * one, because nothing in the store can be trusted after a rollback.
  * @module
  */
 import { publicOf, verifyCheckpoint, type SigningKey, type VerifyingKey } from '@letterlock/crypto';
@@ -9,104 +9,119 @@ import type { CallOptions, Entry, Transaction } from '../store/store.ts';
 import type { CheckpointsOptions } from './checkpoints.ts';
 import { replicaKey } from './replica-register.ts';
 
-/** Where the chain stands; in clear, so that it can be shown before the unseal. Both hold the signed text. */
+/** The store keys of the checkpoints. Both hold the signed text unencrypted, so that a sealed replica can show it. */
 export const checkpointPaths = {
   head: 'sys/ckpt/head',
   at: (n: number): string => `sys/ckpt/${n}`,
 } as const;
 
-/** The shortest time for which a durable store keeps a checkpoint that is not the last one. */
+/** The minimum time for which a durable store retains a checkpoint. The latest checkpoint is never deleted. */
 export const shortestKeepSeconds = 86_400;
 
 export interface Head {
   readonly n: number;
   readonly jws: string | undefined;
   readonly modRevision: number;
-  /** That of the store when it was read. */
+  /** The store's revision when the head was read. */
   readonly revision: number;
-  /** The place of this process in the register. */
+  /** This process's entry in the replica register. */
   readonly registered: Entry | undefined;
-  /** Nothing was known of the chain before. */
+  /** Whether this is the first read of the chain since the last unseal. */
   readonly isFirstLook: boolean;
 }
-/** The end of the chain as it was seen, and when it was, by the wall clock: a machine may have slept. */
-type Seen = Pick<Head, 'n' | 'jws'> & { readonly at: number };
+/** The last head that was read, and when. The time is from the wall clock, because the machine may have slept. */
+type SeenHead = Pick<Head, 'n' | 'jws'> & { readonly at: number };
 
 export type CheckpointChainOptions = Pick<CheckpointsOptions, 'store' | 'clock' | 'rolledBack'> & {
   readonly replica: string;
 };
 
 export class CheckpointChain {
-  readonly #o: CheckpointChainOptions;
+  readonly #options: CheckpointChainOptions;
   #verifier: VerifyingKey | undefined;
-  /** Undefined before the first look since the last unseal: what the admins have unsealed is what counts. */
-  #seen: Seen | undefined;
+  /** Undefined until the first read after an unseal. By unsealing, the admins accept the store as it is. */
+  #seen: SeenHead | undefined;
   #last = 0;
 
   constructor(options: CheckpointChainOptions) {
-    this.#o = options;
+    this.#options = options;
   }
 
-  /** Number of the last checkpoint that this process saw in the chain. */
+  /** The number of the latest checkpoint that this process has seen. */
   get last(): number {
     return this.#last;
   }
 
-  /** Begins anew, with the store as it is. @param key - that signs it */
+  /**
+   * Forgets what was seen before, and accepts the chain that is now in the store.
+   * @param key - The instance key, which signs the checkpoints.
+   */
   use(key: SigningKey): void {
     this.#verifier = publicOf(key);
     this.#seen = undefined;
   }
 
-  /** @throws 'internal' for a head that is not this instance's, or a chain without what was seen in it before */
+  /**
+   * Reads and verifies the head of the chain. It returns undefined until `use` has been called.
+   * @throws 'internal' if this instance did not sign the head, or if a checkpoint that was seen earlier is gone.
+   */
   async look(options: CallOptions = {}): Promise<Head | undefined> {
     const verifier = this.#verifier;
     if (verifier === undefined) return undefined;
-    const { store, replica } = this.#o;
-    // Another look may be answered first: this one must find what was known when it began, and no more.
+    const { store, replica } = this.#options;
+    // A concurrent read may finish first. Compare only with what was known when this read started.
     const seen = this.#seen;
     const keys = [checkpointPaths.head, replicaKey(replica), checkpointPaths.at(seen?.n ?? 0)];
     const { entries, revision } = await store.transact(
       { compare: [], then: keys.map((key) => ({ do: 'get', key })) },
       options,
     );
-    const jws = textOf(entries[0]);
+    const jws = decodeEntry(entries[0]);
     try {
       const n = jws === undefined ? 0 : readHead(jws, verifier).n;
-      // A chain that was written anew may be as long as the one before it, or longer.
-      if (seen !== undefined && (n < seen.n || !this.#isThere(seen, entries[2]))) {
+      // Comparing lengths is not enough: a rewritten chain may be as long as the original, or longer.
+      if (seen !== undefined && (n < seen.n || !this.#isStillPresent(seen, entries[2]))) {
         throw new ProblemError('internal', { reason: 'checkpoint_rolled_back' });
       }
       const isFirstLook = this.#seen === undefined;
-      this.#remember({ n, jws, at: this.#o.clock.nowSeconds() }, verifier);
+      this.#remember({ n, jws, at: this.#options.clock.nowSeconds() }, verifier);
       const modRevision = entries[0]?.modRevision ?? 0;
       return { n, jws, modRevision, revision, registered: entries[1], isFirstLook };
     } catch (error) {
-      // An unseal since then has taken the store as it is.
-      if (this.#verifier === verifier) this.#o.rolledBack();
+      // Skip the callback if there has been an unseal meanwhile, which accepted the store as it is.
+      if (this.#verifier === verifier) this.#options.rolledBack();
       throw error;
     }
   }
 
-  /** What was seen so long ago may have been deleted since; what was seen later is where the chain begins, or after it. */
-  #isThere(seen: Seen, found: Entry | undefined): boolean {
-    const mayBeDeleted = this.#o.clock.nowSeconds() - seen.at >= shortestKeepSeconds;
-    return textOf(found) === seen.jws || (found === undefined && mayBeDeleted);
+  /**
+   * Checks that the previously seen checkpoint is unchanged. It may be missing only if it was seen so long ago that
+   * retention could have deleted it.
+   */
+  #isStillPresent(seen: SeenHead, found: Entry | undefined): boolean {
+    const mayBeDeleted = this.#options.clock.nowSeconds() - seen.at >= shortestKeepSeconds;
+    return decodeEntry(found) === seen.jws || (found === undefined && mayBeDeleted);
   }
 
-  #remember(head: Seen, verifier: VerifyingKey): void {
+  #remember(head: SeenHead, verifier: VerifyingKey): void {
     if (this.#verifier !== verifier || head.n < (this.#seen?.n ?? 0)) return;
     this.#seen = head;
     this.#last = head.n;
   }
 
-  /** The line of a checkpoint as sinks get it. @throws 'unavailable' */
+  /**
+   * Returns the audit line for checkpoint `n`, or undefined if it does not exist.
+   * @throws 'unavailable'.
+   */
   async lineOf(n: number, options: CallOptions = {}): Promise<string | undefined> {
     const jws = await this.read(n, options);
     return jws === undefined ? undefined : this.line(jws);
   }
 
-  /** What a checkpoint says; undefined where there is none. @throws 'unavailable'; 'internal' for one that was changed or moved */
+  /**
+   * Returns the verified claims of checkpoint `n`, or undefined if it does not exist.
+   * @throws 'unavailable', or 'internal' if the checkpoint was modified or moved.
+   */
   async claimsOf(n: number, options: CallOptions = {}): Promise<CheckpointClaims | undefined> {
     const jws = await this.read(n, options);
     if (jws === undefined) return undefined;
@@ -115,23 +130,29 @@ export class CheckpointChain {
     return claims;
   }
 
-  /** @throws 'unavailable' */
+  /**
+   * Returns the signed text of checkpoint `n` without verifying it.
+   * @throws 'unavailable'.
+   */
   async read(n: number, options: CallOptions): Promise<string | undefined> {
-    return textOf((await this.#o.store.range({ key: checkpointPaths.at(n) }, options)).entries[0]);
+    return decodeEntry((await this.#options.store.range({ key: checkpointPaths.at(n) }, options)).entries[0]);
   }
 
-  /** @throws 'internal' for one that is not of this instance */
+  /**
+   * Verifies a checkpoint and returns its claims.
+   * @throws 'internal' if this instance did not sign it.
+   */
   verify(jws: string): CheckpointClaims {
     return readHead(jws, this.#verifier!);
   }
 
-  /** As sinks get it. */
+  /** Formats a signed checkpoint as an audit line. */
   line(jws: string): string {
     return canonicalize({ ckpt: jws, key: { ...this.#verifier!.jwk } });
   }
 }
 
-function textOf(entry: Entry | undefined): string | undefined {
+function decodeEntry(entry: Entry | undefined): string | undefined {
   return entry === undefined ? undefined : new TextDecoder().decode(entry.value);
 }
 
@@ -143,7 +164,7 @@ function readHead(jws: string, verifier: VerifyingKey): CheckpointClaims {
   }
 }
 
-/** The next one. @param o - `after`: revision of the head that it follows */
+/** Builds the transaction that appends checkpoint `n`, provided that the head still has the revision `after`. */
 export function putCheckpoint({
   n,
   jws,

@@ -1,4 +1,7 @@
-/** One chain for several replicas, over stores that lose answers. @module */
+/**
+ * Tests the checkpoint chain with several replicas, and with a store that loses responses.
+ * @module
+ */
 import { beforeEach, describe, expect, test } from '@jest/globals';
 import {
   AuditVerifier,
@@ -27,7 +30,7 @@ const clock = new FixedClock();
 const barrier = new FakeBarrier();
 const key: SigningKey = generateSigningKey('P-256');
 
-/** One replica with its sink. */
+/** A simulated replica with its own sink. */
 class Replica {
   readonly trail: AuditTrail;
   readonly checkpoints: Checkpoints;
@@ -54,7 +57,7 @@ class Replica {
   }
 
   async act(count = 1): Promise<void> {
-    // As the records of an unseal do.
+    // Register the replica, as the transaction of an unseal does.
     await memory.transact({ compare: [], then: this.trail.registration });
     this.trail.registered();
     for (let index = 0; index < count; index += 1) await this.trail.record(this.store, openFacts);
@@ -86,7 +89,7 @@ async function chain(): Promise<readonly CheckpointClaims[]> {
   }
 }
 
-/** A checkpoint that is being stored, not the look before it. */
+/** Returns whether a transaction writes, which distinguishes storing a checkpoint from reading the head. */
 function isWrite(transaction: Transaction | undefined): boolean {
   return transaction?.then.some((operation) => operation.do === 'put') === true;
 }
@@ -100,7 +103,7 @@ function verify(...replicas: readonly Replica[]) {
 }
 
 describe('Checkpoints', () => {
-  test('covers what is new, names the one before, and writes nothing when nothing is new', async () => {
+  test('covers new records, links to the previous checkpoint, and writes nothing without new records', async () => {
     await replica.act(2);
     expect(await replica.checkpoints.write()).toBe(1);
     expect(await replica.checkpoints.write()).toBeUndefined();
@@ -120,7 +123,7 @@ describe('Checkpoints', () => {
     expect(replica.trail.settled.signedThrough).toBe(3);
   });
 
-  test('its lines and those of the records pass the verifier, in order', async () => {
+  test('sends records and checkpoints to the sink in order, and they pass verification', async () => {
     await replica.act(2);
     await replica.checkpoints.write();
     await replica.act();
@@ -128,7 +131,7 @@ describe('Checkpoints', () => {
     expect(verify(replica)).toMatchObject({ findings: [], records: 3, checkpoints: 1, uncovered: 1 });
   });
 
-  test('several replicas write one chain, and each sink has all of it', async () => {
+  test('builds one chain from several replicas, and sends all of it to every sink', async () => {
     const replicas = [replica, new Replica(memory, 'BBBBBBBBBBA'), new Replica(memory, 'CCCCCCCCCCA')];
     await Promise.all(replicas.map((each) => each.act(3)));
     await Promise.all(replicas.map((each) => each.checkpoints.write()));
@@ -144,7 +147,7 @@ describe('Checkpoints', () => {
     expect(verify(...replicas)).toMatchObject({ findings: [], records: 12, checkpoints: 6, uncovered: 0, replicas: 3 });
   });
 
-  test('does not pass a number whose outcome is open, and reads which record is there', async () => {
+  test('does not checkpoint past an unknown outcome until it is resolved', async () => {
     await replica.act();
     store.choose = () => 'answer_lost';
     await expect(replica.act()).rejects.toThrow(unavailable);
@@ -164,7 +167,7 @@ describe('Checkpoints', () => {
     expect(verify(replica)).toMatchObject({ findings: [], records: 4, uncovered: 0 });
   });
 
-  test('a void number waits for the record that lists it, which is written if no other comes', async () => {
+  test('does not checkpoint a void number until a record lists it, and writes that record if needed', async () => {
     replica.trail.settle(replica.trail.prepare(openFacts), 'not_applied');
     expect(await replica.checkpoints.write()).toBeUndefined();
     await replica.trail.settleOpen(store, { limit: 10 });
@@ -176,7 +179,7 @@ describe('Checkpoints', () => {
   });
 
   test.each(faults.filter((fault) => fault !== 'delayed'))(
-    'no second checkpoint over a run when the answer is not known (%s)',
+    'does not checkpoint the same records twice when the outcome is unknown (%s)',
     async (fault) => {
       await replica.act(2);
       let isFirst = true;
@@ -194,7 +197,7 @@ describe('Checkpoints', () => {
     },
   );
 
-  test('enters its process again where its place in the register is damaged', async () => {
+  test('rewrites its register entry when the entry is corrupt', async () => {
     await replica.act();
     await replica.checkpoints.write();
     const place = replicaKey(replica.trail.replica);
@@ -204,7 +207,7 @@ describe('Checkpoints', () => {
     expect(readReplica(entry!)).toMatchObject({ through: 1 });
   });
 
-  test('takes a lost run into the next one when another replica took its place', async () => {
+  test("moves its records into the next checkpoint when another replica's checkpoint came first", async () => {
     await replica.act(2);
     store.choose = ({ transaction }) => (transaction === undefined ? 'none' : 'late');
     await expect(replica.checkpoints.write()).rejects.toThrow(unavailable);
@@ -222,7 +225,7 @@ describe('Checkpoints', () => {
     expect(verify(replica, other)).toMatchObject({ findings: [], uncovered: 0 });
   });
 
-  test('after a start the last checkpoint is passed on again', async () => {
+  test('forwards the latest checkpoint again after a start', async () => {
     await replica.act();
     await replica.checkpoints.write();
     const next = new Replica(memory, 'BBBBBBBBBBA');
@@ -232,9 +235,9 @@ describe('Checkpoints', () => {
   });
 
   test.each<[string, () => Promise<void>]>([
-    ['is gone', () => remove(checkpointPaths.head)],
-    ['is an older one', async () => put(checkpointPaths.head, (await stored(1))!)],
-  ])('stops when the head of the chain %s', async (_, change) => {
+    ['is missing', () => remove(checkpointPaths.head)],
+    ['is an older checkpoint', async () => put(checkpointPaths.head, (await stored(1))!)],
+  ])('reports a rollback when the head of the chain %s', async (_, change) => {
     for (let count = 0; count < 2; count += 1) {
       await replica.act();
       await replica.checkpoints.write();
@@ -247,7 +250,7 @@ describe('Checkpoints', () => {
     expect(replica.rollbacks).toBe(2);
   });
 
-  test.each([1, 2])('stops when another chain stands in its place, %d longer', async (more) => {
+  test.each([1, 2])('reports a rollback when the chain is replaced by another of length %d', async (more) => {
     await replica.act();
     await replica.checkpoints.write();
     await replaceChain(more);
@@ -255,7 +258,7 @@ describe('Checkpoints', () => {
     expect(replica.rollbacks).toBe(1);
   });
 
-  test('takes what the admins have unsealed, and its sink gets the lines from there', async () => {
+  test('accepts a replaced chain after an unseal, and forwards it from its head', async () => {
     for (let count = 0; count < 3; count += 1) {
       await replica.act();
       await replica.checkpoints.write();
@@ -273,23 +276,26 @@ describe('Checkpoints', () => {
   test.each([
     [shortestKeepSeconds - 1, 1],
     [shortestKeepSeconds, 0],
-  ])('after %d seconds without a look, what it saw may have been deleted', async (pause, rollbacks) => {
-    const watching = new Replica(memory, 'BBBBBBBBBBA');
-    await replica.act();
-    await replica.checkpoints.write();
-    await watching.checkpoints.check();
-    clock.advance(pause);
-    await replica.act();
-    await replica.checkpoints.write();
-    await remove(checkpointPaths.at(1));
-    await watching.checkpoints.check().catch(() => undefined);
-    expect(watching.rollbacks).toBe(rollbacks);
-    // What it has just seen cannot be gone.
-    await remove(checkpointPaths.at(2));
-    await expect(watching.checkpoints.check()).rejects.toThrow(rolledBack);
-  });
+  ])(
+    'accepts that a checkpoint is missing only if it was last seen a day ago (%d seconds)',
+    async (pause, rollbacks) => {
+      const watching = new Replica(memory, 'BBBBBBBBBBA');
+      await replica.act();
+      await replica.checkpoints.write();
+      await watching.checkpoints.check();
+      clock.advance(pause);
+      await replica.act();
+      await replica.checkpoints.write();
+      await remove(checkpointPaths.at(1));
+      await watching.checkpoints.check().catch(() => undefined);
+      expect(watching.rollbacks).toBe(rollbacks);
+      // A checkpoint that was just seen must never be missing.
+      await remove(checkpointPaths.at(2));
+      await expect(watching.checkpoints.check()).rejects.toThrow(rolledBack);
+    },
+  );
 
-  test('of two looks, the one that is answered last may know less', async () => {
+  test('does not report a rollback when the responses to two reads arrive out of order', async () => {
     await replica.act();
     await replica.checkpoints.write();
     const held = Promise.withResolvers<void>();
@@ -319,7 +325,7 @@ describe('Checkpoints', () => {
     expect([watching.rollbacks, watching.checkpoints.chain.last]).toEqual([0, 2]);
   });
 
-  test('stops when the head is not by the instance key', async () => {
+  test('reports a rollback when the instance key did not sign the head', async () => {
     const foreign = new Replica(memory, 'BBBBBBBBBBA');
     foreign.checkpoints.use(generateSigningKey('P-256'));
     await foreign.act();
@@ -331,7 +337,7 @@ describe('Checkpoints', () => {
     expect(replica.rollbacks).toBe(1);
   });
 
-  test('the last one at a seal covers what came while another was under way, and the key goes', async () => {
+  test('covers records added during an in-flight write when finishing, and then drops the key', async () => {
     await replica.act();
     store.choose = ({ transaction }) => (isWrite(transaction) ? 'delayed' : 'none');
     const under = replica.checkpoints.write();
@@ -346,7 +352,7 @@ describe('Checkpoints', () => {
     expect(await replica.checkpoints.write()).toBeUndefined();
   });
 
-  test('the key goes also when the store does not answer, unless another came', async () => {
+  test('drops the key even if the store does not respond, unless a new key was set meanwhile', async () => {
     await replica.act();
     store.choose = () => 'lost';
     await expect(replica.checkpoints.finish()).rejects.toThrow(unavailable);
@@ -361,7 +367,7 @@ describe('Checkpoints', () => {
   });
 });
 
-/** As after a restore on which others have gone on, by the same instance key. */
+/** Replaces the chain, as if a backup had been restored and other replicas had continued with the same instance key. */
 async function replaceChain(length: number): Promise<void> {
   for (let n = 1; (await stored(n)) !== undefined; n += 1) await remove(checkpointPaths.at(n));
   await remove(checkpointPaths.head);

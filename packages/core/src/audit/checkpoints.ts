@@ -1,4 +1,8 @@
-/** Writes checkpoints over this replica's records into the one chain of the installation (docs/protocol.md#92-audit-trail-and-checkpoints). @module */
+/**
+ * Appends signed checkpoints of this replica's audit records to the installation's chain
+ * (docs/protocol.md#92-audit-trail-and-checkpoints).
+ * @module
+ */
 import { auditRecordDigest, checkpointHash, signCheckpoint, type SigningKey } from '@letterlock/crypto';
 import { encodeUtf8, ProblemError, type CheckpointClaims, type Written } from '@letterlock/protocol';
 import type { Clock, CallOptions, Entry, Store } from '../store/store.ts';
@@ -7,171 +11,192 @@ import type { AuditTrail } from './audit-trail.ts';
 import { CheckpointChain, putCheckpoint, type Head } from './checkpoint-chain.ts';
 import { putReplica, replicaKey, type RegisteredReplica } from './replica-register.ts';
 
-/** So often a process writes its place in the register at least: who has not for an hour is struck off. */
+/** The longest interval between a process's updates of its register entry. An entry is removed after a silent hour. */
 const registerEverySeconds = 1800;
-/** Other replicas may be writing in the same moment. */
-const attempts = 8;
-/** Checkpoints of others that are passed on at once; a replica looks every minute. */
-const passedOnAtOnce = 256;
-/** Records that are read again at once. */
-const readAtOnce = 64;
+/** The number of attempts to append a checkpoint. Other replicas may be appending at the same time. */
+const maxAttempts = 8;
+/** The maximum number of checkpoints that are forwarded to the sink in one batch. A replica polls every minute. */
+const forwardBatchSize = 256;
+/** The number of records that are read back in one transaction. */
+const readBatchSize = 64;
 
 export interface CheckpointsOptions {
   readonly store: Store;
   readonly trail: AuditTrail;
   readonly clock: Clock;
-  /** Takes every checkpoint of the chain since this process began, also those of other replicas. */
+  /** Receives every checkpoint since this process started, including those of other replicas. */
   readonly sink: AuditSink;
-  /** Told when the chain is not the one that was seen since the last unseal, or not of this instance: nothing in the store may be acted on. */
+  /**
+   * Called when the chain differs from the one seen since the last unseal, or was not signed by this instance. Nothing
+   * in the store can be trusted then.
+   */
   readonly rolledBack: () => void;
 }
 
-/** A checkpoint whose transaction was sent. */
-interface Sent {
+/** A checkpoint whose transaction was sent, but is not yet known to be stored. */
+interface SentCheckpoint {
   readonly n: number;
   readonly jws: string;
-  /** Revision of the head that it follows. */
+  /** The revision of the head that this checkpoint follows. */
   readonly after: number;
-  /** Last number that it covers. */
+  /** The last sequence number that this checkpoint covers. */
   readonly through: number;
 }
 
-/** Records of a process that has ended, for a checkpoint by another. */
+/** The records that a stopped replica left without a checkpoint, for another replica to sign. */
 export interface LeftRun {
   readonly registered: RegisteredReplica;
-  /** Last number. */
+  /** The last sequence number in the run. */
   readonly through: number;
-  /** 43 characters. */
+  /** The hash of the run, as 43 base64url characters. */
   readonly hash: string;
 }
 
 export class Checkpoints {
   readonly chain: CheckpointChain;
-  readonly #o: CheckpointsOptions;
+  readonly #options: CheckpointsOptions;
   #key: SigningKey | undefined;
-  #sent: Sent | undefined;
-  /** Last one that went to the sink; undefined before the first look at the chain. */
-  #passedOn: number | undefined;
-  /** The first one that did. */
-  #passedOnFrom = 0;
-  /** When this process last wrote its place in the register, monotonic seconds. */
+  #sent: SentCheckpoint | undefined;
+  /** The last checkpoint that was forwarded to the sink. Undefined before the chain is first read. */
+  #lastForwarded: number | undefined;
+  /** The first checkpoint that was forwarded to the sink. */
+  #firstForwarded = 0;
+  /** When this process last wrote its register entry, in monotonic seconds. */
   #registeredAt = 0;
   #writing: Promise<number | undefined> | undefined;
 
   constructor(options: CheckpointsOptions) {
-    this.#o = options;
+    this.#options = options;
     this.chain = new CheckpointChain({ ...options, replica: options.trail.replica });
   }
 
-  /** Takes the instance key; undefined lets it go. */
+  /** Sets the instance key that signs checkpoints. Pass undefined to drop the key. */
   use(key: SigningKey | undefined): void {
     this.#key = key;
     if (key !== undefined) this.chain.use(key);
   }
 
   /**
-   * Writes a checkpoint if there is something new, and passes on those of others. A call during another one is the same call.
-   * @returns its number; undefined if nothing was new. @throws 'unavailable': the next call goes on with it; 'internal' for a
-   * chain that went backwards or was changed
+   * Writes a checkpoint if there are new records, and forwards other replicas' checkpoints to the sink. Concurrent
+   * calls share one write.
+   * @returns The checkpoint's number, or undefined if there were no new records.
+   * @throws 'unavailable', in which case the next call resumes the write, or 'internal' if the chain was rolled back or
+   * modified.
    */
   write(options: CallOptions = {}): Promise<number | undefined> {
     this.#writing ??= this.#write(options).finally(() => (this.#writing = undefined));
     return this.#writing;
   }
 
-  /** Compares the chain with what was seen of it, without waiting for the next checkpoint. @throws as `write` */
+  /**
+   * Checks the chain for a rollback, without waiting for the next checkpoint.
+   * @throws The errors of `write`.
+   */
   async check(options: CallOptions = {}): Promise<void> {
-    await this.#look(options);
+    await this.#readHead(options);
   }
 
-  async #look(options: CallOptions): Promise<Head | undefined> {
+  async #readHead(options: CallOptions): Promise<Head | undefined> {
     const head = await this.chain.look(options);
-    // Lines went to the sinks that are of no chain any more.
-    if (head?.isFirstLook === true && head.n < (this.#passedOn ?? 0)) this.#passedOn = undefined;
+    // The chain is now shorter than what the sinks have received, so restart forwarding from its current head.
+    if (head?.isFirstLook === true && head.n < (this.#lastForwarded ?? 0)) this.#lastForwarded = undefined;
     return head;
   }
 
-  /** At a seal, or before the process ends: one more over everything that is certain, and then the key goes. @throws as `write` */
+  /**
+   * Writes a final checkpoint of all settled records, and drops the key. Call it on a seal and before the process
+   * exits.
+   * @throws The errors of `write`.
+   */
   async finish(options: CallOptions = {}): Promise<void> {
     const key = this.#key;
     try {
-      // One that is under way may have begun before the last record.
+      // A write that is in flight may have started before the last record, so wait for it and write again.
       await this.#writing?.catch(() => undefined);
       await this.write(options);
     } finally {
-      // An unseal since then has brought another.
+      // Do not drop a new key that an unseal has set meanwhile.
       if (this.#key === key) this.#key = undefined;
     }
   }
 
   /**
-   * Writes a checkpoint over what a process left uncovered when it ended, and strikes it off the register, unless the sinks here have
-   * yet to write lines of it: if this process ends before, another must bring them.
-   * @returns false if somebody else wrote a checkpoint meanwhile, or the process was not dead after all. @throws as `write`
+   * Writes a checkpoint of the records that a stopped replica left, and removes that replica from the register. The
+   * entry stays while this replica's sinks still have its lines pending: if this process exits first, another replica
+   * must deliver them.
+   * @returns False if another checkpoint was written meanwhile, or the replica turned out to be running.
+   * @throws The errors of `write`.
    */
   async cover({ registered, through, hash }: LeftRun, options: CallOptions = {}): Promise<boolean> {
     await this.#writing?.catch(() => undefined);
-    const head = await this.#look(options);
+    const head = await this.#readHead(options);
     if (head === undefined || this.#key === undefined) return false;
-    await this.#passOn(head.n, options);
+    await this.#forward(head.n, options);
     const { replica, modRevision } = registered;
     const { n, jws } = this.#signOver(head, this.#key, [replica, through, hash]);
     const key = replicaKey(replica);
     const transaction = putCheckpoint({ n, jws, after: head.modRevision });
-    const backlog = this.#o.sink.backlog(replica);
-    const { succeeded } = await this.#o.store.transact(
+    const backlog = this.#options.sink.backlog(replica);
+    const { succeeded } = await this.#options.store.transact(
       {
         compare: [...transaction.compare, { key, field: 'mod', is: '=', revision: modRevision }],
         then: [...transaction.then, isWritten(backlog) ? { do: 'delete', key } : putReplica(replica, through, backlog)],
       },
       options,
     );
-    if (succeeded) await this.#passOn(n, options);
+    if (succeeded) await this.#forward(n, options);
     return succeeded;
   }
 
-  /** Gives the sink every checkpoint from this one on that it has not been given since this process began. @throws as `write` */
+  /**
+   * Forwards to the sink every checkpoint from `first` onwards that this process has not yet forwarded.
+   * @throws The errors of `write`.
+   */
   async passOnFrom(first: number, options: CallOptions = {}): Promise<void> {
     await this.#writing?.catch(() => undefined);
-    const head = await this.#look(options);
+    const head = await this.#readHead(options);
     if (head === undefined) return;
-    while (!(await this.#passOn(head.n, options))) continue;
-    const end = this.#passedOnFrom;
+    while (!(await this.#forward(head.n, options))) continue;
+    const end = this.#firstForwarded;
     for (let n = first; n < end; n += 1) {
       const text = await this.chain.lineOf(n, options);
-      if (text !== undefined) this.#o.sink.take({ place: { checkpoint: n }, text });
+      if (text !== undefined) this.#options.sink.take({ place: { checkpoint: n }, text });
     }
-    this.#passedOnFrom = Math.min(first, end);
+    this.#firstForwarded = Math.min(first, end);
   }
 
-  /** Before the process ends, after the last `finish` and the last lines: leaves the register if all is covered, and in the sinks. @throws 'unavailable' */
+  /**
+   * Removes this process from the register if all its records are checkpointed and written to the sinks. Call it before
+   * exiting, after `finish` and after flushing the sinks.
+   * @throws 'unavailable'.
+   */
   async leave(options: CallOptions = {}): Promise<void> {
-    const { store, trail, sink } = this.#o;
+    const { store, trail, sink } = this.#options;
     const { through, signedThrough } = trail.settled;
     if (trail.lastSeq === 0 || Math.min(through, signedThrough) < trail.lastSeq || !isWritten(sink.backlog())) return;
     await store.transact({ compare: [], then: [{ do: 'delete', key: replicaKey(trail.replica) }] }, options);
   }
 
   async #write(options: CallOptions): Promise<number | undefined> {
-    const { settled } = this.#o.trail;
-    // Before others' checkpoints are passed on: those are not what this process is late with.
+    const { settled } = this.#options.trail;
+    // Measure the backlog first, so that the checkpoints forwarded below do not count as overdue.
     const backlog = this.#backlog();
     let isNew = false;
-    for (let attempt = 0; attempt < attempts; attempt += 1) {
-      const head = await this.#look(options);
+    for (let attempt = 0; attempt < maxAttempts; attempt += 1) {
+      const head = await this.#readHead(options);
       if (head === undefined) return undefined;
-      if (!(await this.#passOn(head.n, options))) continue;
+      if (!(await this.#forward(head.n, options))) continue;
       if (this.#sent !== undefined) {
         const { n, jws } = this.#sent;
         if ((await this.chain.read(n, options)) === jws) {
           this.#sent = undefined;
           settled.signed();
-          await this.#passOn(Math.max(head.n, n), options);
+          await this.#forward(Math.max(head.n, n), options);
           if (isNew) return n;
-          // It was that of an earlier call, and there may be more since.
+          // That checkpoint came from an earlier call, and there may be newer records.
           continue;
         }
-        // Another one took its place: it can never be stored.
+        // The head has moved, so the pending checkpoint can never be stored.
         if (this.#sent.after !== head.modRevision) {
           this.#sent = undefined;
           settled.notSigned();
@@ -190,9 +215,9 @@ export class Checkpoints {
     throw new ProblemError('unavailable', { reason: 'checkpoint_contended' });
   }
 
-  #sign(head: Head): Sent | undefined {
+  #sign(head: Head): SentCheckpoint | undefined {
     if (this.#key === undefined) return undefined;
-    const { replica, settled } = this.#o.trail;
+    const { replica, settled } = this.#options.trail;
     const run = settled.beginSigning();
     if (run === undefined) return undefined;
     const signed = this.#signOver(head, this.#key, [replica, run.seq, run.hash]);
@@ -210,33 +235,42 @@ export class Checkpoints {
       n,
       prev: jws && checkpointHash(jws),
       rev: revision,
-      t: this.#o.clock.nowSeconds(),
+      t: this.#options.clock.nowSeconds(),
     };
     return { n, jws: signCheckpoint(key, claims) };
   }
 
-  /** Whatever the answer is, the next look finds out what became of it. @throws 'unavailable' */
-  async #send(sent: Sent, options: CallOptions): Promise<void> {
-    const { store, trail } = this.#o;
+  /**
+   * Sends a checkpoint. The caller does not rely on the response: the next read of the chain shows whether it was
+   * stored.
+   * @throws 'unavailable'.
+   */
+  async #send(sent: SentCheckpoint, options: CallOptions): Promise<void> {
+    const { store, trail } = this.#options;
     const { compare, then } = putCheckpoint(sent);
     const register = putReplica(trail.replica, sent.through, this.#backlog());
     const { succeeded } = await store.transact({ compare, then: [...then, register] }, options);
-    if (succeeded) this.#registeredAt = this.#o.clock.monotonicSeconds();
+    if (succeeded) this.#registeredAt = this.#options.clock.monotonicSeconds();
   }
 
-  /** What the sinks lack of this process: also records that are not certain yet, which another one may have covered. */
+  /**
+   * Returns which of this process's lines the sinks still lack. That includes records that are not settled here,
+   * because another replica may have checkpointed them already.
+   */
   #backlog(): SinkBacklog {
-    const { sink, trail } = this.#o;
+    const { sink, trail } = this.#options;
     const { record, checkpoint } = sink.backlog();
     return { record: Math.min(record, trail.settled.through + 1), checkpoint };
   }
 
   /**
-   * Enters this process again if another one took it for dead, and shows now and then that it lives: every minute while its sinks
-   * are behind, so that others leave the lines to it. @throws 'unavailable'
+   * Refreshes this process's register entry to show that it is running, and restores the entry if another replica
+   * removed it. While the sinks are behind, it refreshes on every call, so that other replicas do not take over its
+   * lines.
+   * @throws 'unavailable'.
    */
   async #register(found: Entry | undefined, backlog: SinkBacklog, options: CallOptions): Promise<void> {
-    const { store, trail, clock } = this.#o;
+    const { store, trail, clock } = this.#options;
     const { signedThrough } = trail.settled;
     const nowSeconds = clock.monotonicSeconds();
     const isRecent = nowSeconds - this.#registeredAt < registerEverySeconds;
@@ -249,47 +283,51 @@ export class Checkpoints {
   }
 
   /**
-   * After a start the last one is passed on again: the process before may have ended over it.
-   * @returns whether that was all of them
+   * Forwards one batch of checkpoints to the sink. After a start, it repeats the latest checkpoint, because the
+   * previous process may have exited before writing it.
+   * @returns Whether all checkpoints up to `through` have been forwarded.
    */
-  async #passOn(through: number, options: CallOptions): Promise<boolean> {
-    const from = (this.#passedOn ?? Math.max(through - 1, 0)) + 1;
-    if (this.#passedOn === undefined) this.#passedOnFrom = from;
-    for (let n = from; n <= Math.min(through, from + passedOnAtOnce - 1); n += 1) {
+  async #forward(through: number, options: CallOptions): Promise<boolean> {
+    const from = (this.#lastForwarded ?? Math.max(through - 1, 0)) + 1;
+    if (this.#lastForwarded === undefined) this.#firstForwarded = from;
+    for (let n = from; n <= Math.min(through, from + forwardBatchSize - 1); n += 1) {
       const jws = await this.chain.read(n, options);
       if (jws !== undefined) {
-        await this.#noticeCover(jws, options);
-        this.#o.sink.take({ place: { checkpoint: n }, text: this.chain.line(jws) });
+        await this.#handleForeignCheckpoint(jws, options);
+        this.#options.sink.take({ place: { checkpoint: n }, text: this.chain.line(jws) });
       }
-      this.#passedOn = n;
+      this.#lastForwarded = n;
     }
-    this.#passedOn ??= through;
-    return this.#passedOn >= through;
+    this.#lastForwarded ??= through;
+    return this.#lastForwarded >= through;
   }
 
-  /** Another replica took this one for dead and covered records of it: they must not be covered twice. */
-  async #noticeCover(jws: string, options: CallOptions): Promise<void> {
-    const { store, trail } = this.#o;
+  /**
+   * Handles a checkpoint in which another replica, assuming that this one had stopped, signed its records. The pending
+   * run is rebuilt without them, because no record may be covered twice.
+   */
+  async #handleForeignCheckpoint(jws: string, options: CallOptions): Promise<void> {
+    const { store, trail } = this.#options;
     const { settled, replica } = trail;
     if (jws === this.#sent?.jws) return;
     const covered = this.chain.verify(jws).au.find(([id]) => id === replica)?.[1] ?? 0;
     if (covered <= settled.signedThrough) return;
     if (this.#sent !== undefined) {
-      // It follows a head that is no longer one.
+      // The pending checkpoint follows an outdated head, so it can never be stored.
       this.#sent = undefined;
       settled.notSigned();
     }
-    const { through } = settled.beginRemaking();
+    const { through } = settled.beginRebuild();
     try {
       const digests: Uint8Array[] = [];
-      for (let from = covered + 1; from <= through; from += readAtOnce) {
-        const count = Math.min(readAtOnce, through - from + 1);
+      for (let from = covered + 1; from <= through; from += readBatchSize) {
+        const count = Math.min(readBatchSize, through - from + 1);
         const records = await trail.readSome(store, replica, { from, count }, options);
         for (const record of records) if (record !== undefined) digests.push(auditRecordDigest(record));
       }
-      settled.remade(covered, digests);
+      settled.finishRebuild(covered, digests);
     } catch (error) {
-      settled.notRemade();
+      settled.abortRebuild();
       throw error;
     }
   }

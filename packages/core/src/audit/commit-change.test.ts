@@ -30,10 +30,10 @@ const failAt = (...faults: readonly Fault[]): void => {
 
 describe('commitChange()', () => {
   test.each([
-    { name: 'an answer', faults: [], isAnswered: true },
-    { name: 'no answer', faults: ['answer_lost'], isAnswered: false },
-    { name: 'the answer to a second sending', faults: ['sent_twice'], isAnswered: false },
-  ] as const)('is applied, with $name', async ({ faults, isAnswered }) => {
+    { name: 'the response arrives', faults: [], isAnswered: true },
+    { name: 'the response is lost', faults: ['answer_lost'], isAnswered: false },
+    { name: 'the transaction is sent twice', faults: ['sent_twice'], isAnswered: false },
+  ] as const)('reports an applied change when $name', async ({ faults, isAnswered }) => {
     failAt(...faults);
     const outcome = await commit({ ...change, then: [put, { do: 'get', key: 'other' }] });
     expect(outcome).toMatchObject({ isApplied: true, revision: (await changed())!.modRevision });
@@ -41,14 +41,17 @@ describe('commitChange()', () => {
     expect(trail.settled.through).toBe(1);
   });
 
-  test.each(['lost', 'late'] as const)('is not applied, and never will be (%s)', async (fault) => {
-    failAt(fault);
-    expect(await commit()).toMatchObject({ isApplied: false, failure: { code: 'unavailable' } });
-    await store.deliverLate();
-    expect(await changed()).toBeUndefined();
-    await trail.settleOpen(store, { limit: 10 });
-    expect(trail.settled.through).toBe(1);
-  });
+  test.each(['lost', 'late'] as const)(
+    'reports an unapplied change, and prevents it from being applied later (%s)',
+    async (fault) => {
+      failAt(fault);
+      expect(await commit()).toMatchObject({ isApplied: false, failure: { code: 'unavailable' } });
+      await store.deliverLate();
+      expect(await changed()).toBeUndefined();
+      await trail.settleOpen(store, { limit: 10 });
+      expect(trail.settled.through).toBe(1);
+    },
+  );
 
   test.each([
     { fault: 'none', isApplied: true },
@@ -70,7 +73,7 @@ describe('commitChange()', () => {
     },
   );
 
-  test('is unknown when the question, too, has no answer, and the trail finds out later', async () => {
+  test('throws when the follow-up also gets no response, and the trail resolves the outcome later', async () => {
     failAt('answer_lost', 'lost');
     await expect(commit()).rejects.toMatchObject({ code: 'unavailable' });
     expect(trail.openOutcomes).toBe(1);
@@ -78,20 +81,20 @@ describe('commitChange()', () => {
     expect(trail.settled.through).toBe(1);
   });
 
-  test('writes nothing after a lost answer where that is to be settled later', async () => {
+  test('writes nothing after a lost request when `isSettledLater` is set', async () => {
     failAt('lost');
     await expect(commit({ ...change, isSettledLater: true })).rejects.toMatchObject({ code: 'unavailable' });
     expect(memory.size).toBe(0);
   });
 
-  test('says what is there where a compare does not hold', async () => {
+  test('returns the `readOtherwise` entry when a compare fails', async () => {
     await memory.transact({ compare: [], then: [{ ...put, value: Buffer.of(2) }] });
     const found = await changed();
     expect(await commit()).toMatchObject({ isApplied: false, found, failure: undefined });
     expect(await commit({ ...change, readOtherwise: 'other' })).toMatchObject({ isApplied: false, found: undefined });
   });
 
-  test('is not applied when another process has taken its number', async () => {
+  test('does not apply the change when another process has taken its sequence number', async () => {
     await trail.fill(memory, trail.replica, 1);
     expect(await commit()).toMatchObject({ isApplied: false, failure: { reason: 'audit_number_taken' } });
     expect(await commit()).toMatchObject({ isApplied: true });
@@ -113,7 +116,7 @@ describe('commitChange()', () => {
     },
   );
 
-  test('throws a defect instead of hiding it', async () => {
+  test('rethrows an unexpected error instead of treating it as a lost response', async () => {
     const defect = new TypeError('broken adapter');
     let calls = 0;
     const broken = {

@@ -1,6 +1,9 @@
 /**
- * The one way to change what is stored: with its audit records, in one transaction. Whether a record is there says whether the change was applied, and no reply
- * says more. After a lost answer its number is closed, so that what is under way is either found applied or never can be.
+ * Commits a change and its audit records in one transaction. Audited changes must all go through this module.
+ *
+ * The presence of the audit record proves that the change was applied, which is more reliable than any response. If the
+ * response is lost, a placeholder is written at the record's sequence number. The transaction has then either been
+ * applied already, or can never be applied.
  * @module
  */
 import { isProblemError, ProblemError } from '@letterlock/protocol';
@@ -12,41 +15,52 @@ import { makeCalls, type StoreCalls } from './store-calls.ts';
 export interface Change {
   readonly compare: readonly Compare[];
   readonly then: readonly Operation[];
-  /** A key that is looked at unless the change is applied and answered: it tells why, or what is there since. */
+  /** A key to read if the change fails or its response is lost. Its entry shows why, or what is stored now. */
   readonly readOtherwise?: string;
   /**
-   * Throws at once when there is no answer, and lets the trail find out later: before an installation is stored nothing may be
-   * written, and a seal must not wait.
+   * Throws immediately if the response is lost, and leaves the audit trail to determine the outcome later. Use it where
+   * nothing may be written (before initialisation is stored) or where waiting is not acceptable (when sealing).
    */
   readonly isSettledLater?: boolean;
 }
 
 export interface ChangeOutcome {
-  /** False is definite. */
+  /** Whether the change was applied. If it is false, the change will never be applied. */
   readonly isApplied: boolean;
-  /** Of the transaction that applied it. */
+  /** The revision of the transaction that applied the change. */
   readonly revision: number;
-  /** What the gets of the change found; undefined unless it was both applied and answered. */
+  /** The results of the change's gets. Undefined unless the change was applied and its response arrived. */
   readonly entries: readonly (Entry | undefined)[] | undefined;
-  /** What `readOtherwise` names. */
+  /** The entry at the change's `readOtherwise` key. */
   readonly found: Entry | undefined;
-  /** Why the compares did not decide: there was no answer, or another process had taken the number. */
+  /**
+   * The error, if something other than the compares decided the outcome: the response was lost, or another process had
+   * taken the sequence number.
+   */
   readonly failure: unknown;
 }
 
-/** Each fails only because somebody else's change came first, or its answer was lost: often is a defect. */
-const attemptsLimit = 8;
+/** The retry limit. An attempt fails only on a concurrent change or a lost response, so many failures suggest a bug. */
+const maxAttempts = 8;
 
-/** Decides again, on what is there now, until an answer is neither false nor undefined. @throws 'unavailable' */
+/**
+ * Repeats `attempt` until it returns something other than false or undefined. Each attempt should read the current
+ * state again.
+ * @throws 'unavailable' (reason `store_contention`) after too many attempts.
+ */
 export async function retrying<T>(attempt: () => Promise<T | false | undefined>): Promise<T> {
-  for (let attempts = 0; attempts < attemptsLimit; attempts += 1) {
-    const answer = await attempt();
-    if (answer !== undefined && answer !== false) return answer;
+  for (let attempts = 0; attempts < maxAttempts; attempts += 1) {
+    const result = await attempt();
+    if (result !== undefined && result !== false) return result;
   }
   throw new ProblemError('unavailable', { reason: 'store_contention' });
 }
 
-/** Applies a change if its compares hold. @param facts - at least one. @throws 'unavailable' when it cannot be learned whether it was applied, 'sealed' */
+/**
+ * Applies a change together with its audit records, if its compares hold.
+ * @param facts - The facts of the audit records. There must be at least one.
+ * @throws 'unavailable' if the outcome cannot be determined, or 'sealed'.
+ */
 export function commitChange(
   store: Store,
   trail: AuditNumbers,
@@ -56,12 +70,13 @@ export function commitChange(
   return makeCalls(store, committing(trail, facts, change));
 }
 
+/** Implements `commitChange` as a coroutine of store calls. */
 export function* committing(
   trail: AuditNumbers,
   facts: readonly AuditFacts[],
   { compare, then, readOtherwise: key, isSettledLater = false }: Change,
 ): StoreCalls<ChangeOutcome> {
-  const look: readonly Operation[] = key === undefined ? [] : [{ do: 'get', key }];
+  const extraReads: readonly Operation[] = key === undefined ? [] : [{ do: 'get', key }];
   const records = facts.flatMap((each) => withWhyRecord(each)).map((each) => trail.prepare(each));
   const transact = { compare: [...compare], then: [...then], otherwise: [] as Operation[] };
   for (const record of records) {
@@ -69,7 +84,7 @@ export function* committing(
     transact.then.push(record.put, ...record.news);
     transact.otherwise.push(record.get);
   }
-  transact.otherwise.push(...look);
+  transact.otherwise.push(...extraReads);
   const reply = yield { transact };
   if (reply.isAnswered && reply.succeeded) {
     for (const record of records) trail.settle(record, 'applied');
@@ -80,47 +95,56 @@ export function* committing(
     for (const record of records) trail.settle(record, 'unknown');
     if (isSettledLater) throw reply.error;
   }
-  const found = reply.isAnswered ? reply.entries : yield* closeNumbers(trail, records, look);
-  const became = settleAll(trail, records, found);
-  const isApplied = became === 'applied';
-  const taken = became === 'taken' ? new ProblemError('unavailable', { reason: 'audit_number_taken' }) : undefined;
+  const found = reply.isAnswered ? reply.entries : yield* closeNumbers(trail, records, extraReads);
+  const combinedOutcome = settleAll(trail, records, found);
+  const isApplied = combinedOutcome === 'applied';
+  const taken =
+    combinedOutcome === 'taken' ? new ProblemError('unavailable', { reason: 'audit_number_taken' }) : undefined;
   const failure = reply.isAnswered ? taken : reply.error;
-  // A defect is not a lost answer: trying again would only repeat it.
+  // Any other error is a bug rather than a lost response, and a retry would only repeat it.
   if (!isApplied && !reply.isAnswered && !isProblemError(reply.error)) throw reply.error;
   const revision = found[0]?.modRevision ?? 0;
   return { isApplied, revision, entries: undefined, found: found[records.length], failure };
 }
 
-/** @returns what stands at each number, and then what `look` found. @throws what comes instead of an answer */
+/**
+ * Writes a placeholder at the first record's sequence number, unless it is taken, so that the original transaction can
+ * no longer be applied.
+ * @returns The entry at each record's number, followed by the results of `extraReads`.
+ * @throws The store's error if it does not respond.
+ */
 export function* closeNumbers(
   trail: AuditNumbers,
   [first, ...others]: readonly PreparedAudit[],
-  look: readonly Operation[],
+  extraReads: readonly Operation[],
 ): StoreCalls<readonly (Entry | undefined)[]> {
   const { compare, put, get } = trail.closing(first!);
-  const reads = [...others.map((record) => record.get), ...look];
+  const reads = [...others.map((record) => record.get), ...extraReads];
   const reply = yield { transact: { compare: [compare], then: [put, ...reads], otherwise: [get, ...reads] } };
   if (!reply.isAnswered) throw reply.error;
   const { succeeded, entries, revision } = reply;
   return succeeded ? [{ ...put, createRevision: revision, modRevision: revision }, ...entries] : entries;
 }
 
-/** A retried transaction reports failure although its first try was applied: what stands at the numbers says more. */
+/**
+ * Settles each record by what is stored at its sequence number. The response alone is not reliable: a resent
+ * transaction reports failure even though its first attempt was applied.
+ */
 export function settleAll(
   trail: AuditNumbers,
   records: readonly PreparedAudit[],
   found: readonly (Entry | undefined)[],
 ): AuditOutcome {
   const outcomes = records.map((record, index) => {
-    const outcome = outcomeOf(record, found[index]);
+    const outcome = determineOutcome(record, found[index]);
     trail.settle(record, outcome);
     return outcome;
   });
   return outcomes.find((outcome) => outcome === 'taken') ?? outcomes[0]!;
 }
 
-/** Two records never look alike, since each has a salt. */
-function outcomeOf({ put }: PreparedAudit, found: Entry | undefined): AuditOutcome {
+/** Compares a record with the stored entry. Each record is salted, so equal bytes mean that it is the same record. */
+function determineOutcome({ put }: PreparedAudit, found: Entry | undefined): AuditOutcome {
   if (found === undefined) return 'not_applied';
   return Buffer.compare(found.value, put.value) === 0 ? 'applied' : 'taken';
 }

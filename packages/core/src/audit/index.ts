@@ -1,4 +1,7 @@
-/** Audit records, the trail that numbers them, the checkpoints over it, what other replicas hear, and the port of its sinks. @module */
+/**
+ * Exports audit records, the trail that numbers them, checkpoints, news for other replicas, and the sink interface.
+ * @module
+ */
 export * from './audit-sink.ts';
 export * from './audit-trail.ts';
 export { checkpointPaths, shortestKeepSeconds } from './checkpoint-chain.ts';

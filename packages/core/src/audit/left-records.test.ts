@@ -1,4 +1,8 @@
-/** What a killed process left is covered by another, whether or not it was dead, and the verifier is as strict as before. @module */
+/**
+ * Tests that one replica checkpoints the records of another that it assumes has stopped, and that verification stays
+ * just as strict.
+ * @module
+ */
 import { beforeEach, describe, expect, test } from '@jest/globals';
 import { AuditVerifier, generateSigningKey, publicOf, verifyCheckpoint, type SigningKey } from '@letterlock/crypto';
 import { MemoryStore } from '../store/memory-store.ts';
@@ -21,7 +25,7 @@ let clock: FixedClock;
 let memory: MemoryStore;
 let barrier: FakeBarrier;
 
-/** One process with its sink; its first records are those of an unseal, which enter it in the register. */
+/** A simulated replica with its own sink. `start` registers it and writes a first record, as an unseal does. */
 class Replica {
   readonly name: string;
   readonly trail: AuditTrail;
@@ -55,12 +59,12 @@ class Replica {
     for (let index = 0; index < count; index += 1) await this.trail.record(this.store, openFacts);
   }
 
-  /** Takes a number and is killed before the transaction reaches the store. */
+  /** Takes a sequence number without sending the transaction, as if the process were killed in between. */
   leaveOpen() {
     return this.trail.prepare(openFacts);
   }
 
-  /** Looks, and looks again when what it found has stood for long enough. */
+  /** Polls for stopped replicas, lets time pass, and polls again. */
   async coverAfter(seconds = quietSeconds): Promise<readonly string[]> {
     await this.left.cover();
     clock.advance(seconds);
@@ -94,7 +98,10 @@ async function register(): Promise<readonly string[]> {
   return entries.map(({ key: at, value }) => `${at.slice(replicaRegister.length)} ${text.decode(value)}`);
 }
 
-/** Holds the next transaction that puts a key, until `release`. @returns resolves when it is on its way */
+/**
+ * Delays the next transaction that writes the key `held`, until `release` is called.
+ * @returns A promise that resolves when that transaction is waiting.
+ */
 function holdPut({ store }: Replica, held: string): Promise<void> {
   const { promise, resolve } = Promise.withResolvers<void>();
   store.choose = ({ transaction }) => {
@@ -107,7 +114,7 @@ function holdPut({ store }: Replica, held: string): Promise<void> {
 }
 
 describe('LeftRecords', () => {
-  test('covers what a process left since its last checkpoint, and strikes it off', async () => {
+  test("checkpoints a stopped replica's remaining records and removes it from the register", async () => {
     await killed.checkpoints.write();
     await killed.act(3);
     expect(await register()).toEqual(['KILLEDAAAAA 1', 'OTHERAAAAAA 0']);
@@ -118,14 +125,14 @@ describe('LeftRecords', () => {
     expect(await other.left.cover()).toEqual([]);
   });
 
-  test('covers a process that never wrote a checkpoint', async () => {
+  test('checkpoints the records of a replica that never wrote a checkpoint', async () => {
     await killed.act(2);
     expect(await other.coverAfter()).toEqual(['KILLEDAAAAA']);
     const { value } = (await memory.range({ key: checkpointPaths.head })).entries[0]!;
     expect(verifyCheckpoint(text.decode(value), publicOf(key)).au).toEqual([['KILLEDAAAAA', 3, expect.any(String)]]);
   });
 
-  test('gives its own sinks the lines, in order, so that they are somewhere', async () => {
+  test("forwards the stopped replica's lines to its own sinks, in order", async () => {
     await killed.act(70);
     killed.lines.length = 0;
     await other.coverAfter();
@@ -135,7 +142,7 @@ describe('LeftRecords', () => {
     expect(verify(linesOf(other))).toMatchObject({ findings: [], uncovered: 0 });
   });
 
-  test('closes a number that was left open: what is under way for it can never be applied', async () => {
+  test('fills an open sequence number, so that the delayed transaction can never be applied', async () => {
     const open = killed.leaveOpen();
     await killed.act(2);
     expect(await other.coverAfter()).toEqual(['KILLEDAAAAA']);
@@ -147,7 +154,7 @@ describe('LeftRecords', () => {
     expect(settleAll(killed.trail, [open], late.entries)).toBe('taken');
   });
 
-  test('closes none that a later record declares void, nor one behind the last record', async () => {
+  test('does not fill a number that is listed as void or that follows the last record', async () => {
     killed.trail.settle(killed.leaveOpen(), 'not_applied');
     await killed.act();
     killed.leaveOpen();
@@ -156,7 +163,7 @@ describe('LeftRecords', () => {
     expect(verify(linesOf(killed, other))).toMatchObject({ findings: [], records: 3, voids: 1, uncovered: 0 });
   });
 
-  test('is in no hurry: a process that lives covers its records itself', async () => {
+  test('waits long enough for a running replica to checkpoint its own records', async () => {
     await killed.act();
     expect(await other.coverAfter(quietSeconds - 1)).toEqual([]);
     await killed.checkpoints.write();
@@ -165,7 +172,7 @@ describe('LeftRecords', () => {
     expect(await other.coverAfter(quietSeconds - 2)).toEqual([]);
   });
 
-  test('counts from the first record that stood uncovered, not from the last checkpoint', async () => {
+  test('counts the wait from the first uncovered record, not from the last checkpoint', async () => {
     await killed.checkpoints.write();
     await other.coverAfter(quietSeconds * 10);
     await killed.act();
@@ -173,19 +180,19 @@ describe('LeftRecords', () => {
     expect(await other.coverAfter(1)).toEqual(['KILLEDAAAAA']);
   });
 
-  test('of two replicas one covers', async () => {
+  test('lets only one of two replicas checkpoint the records', async () => {
     const third = await new Replica('THIRDAAAAAA').start();
     await killed.act();
     for (const replica of [other, third]) await replica.left.cover();
     clock.advance(quietSeconds);
-    // Both decide on the same state; the store decides between them.
+    // Both replicas see the same state, and the store lets only one of them succeed.
     const covered = await Promise.all([other, third].map((replica) => replica.left.cover()));
     expect(covered.flat().filter((name) => name === 'KILLEDAAAAA')).toHaveLength(1);
     for (const replica of [other, third]) await replica.checkpoints.write();
     expect(verify(linesOf(killed, other, third)).findings).toEqual([]);
   });
 
-  test('signs for all records when another checkpoint came first, also for those that its sinks have', async () => {
+  test('signs all records on a retry, including those that it has already forwarded', async () => {
     const third = await new Replica('THIRDAAAAAA').start();
     await killed.act(3);
     await other.left.cover();
@@ -201,7 +208,7 @@ describe('LeftRecords', () => {
     expect(verify(linesOf(killed, other, third))).toMatchObject({ findings: [], records: 6, uncovered: 0 });
   });
 
-  test('strikes off who was silent for an hour; who lives enters itself again', async () => {
+  test('unregisters a replica that was silent for an hour, which registers again if it is running', async () => {
     await killed.checkpoints.write();
     await other.checkpoints.write();
     await other.coverAfter(3599);
@@ -212,7 +219,7 @@ describe('LeftRecords', () => {
     expect(await register()).toEqual(['KILLEDAAAAA 1', 'OTHERAAAAAA 1']);
   });
 
-  test('never strikes off who is silent and lives: nobody would find its next record if it were killed then', async () => {
+  test('never unregisters an idle running replica, whose next record would be lost in a crash', async () => {
     await other.checkpoints.write();
     for (let minute = 0; minute < 130; minute += 1) {
       await killed.checkpoints.write();
@@ -222,7 +229,7 @@ describe('LeftRecords', () => {
     }
   });
 
-  test('a process that ends well leaves the register; one with open numbers stays in it', async () => {
+  test('unregisters a replica on a clean exit, but not one with uncovered records', async () => {
     await killed.checkpoints.write();
     await killed.checkpoints.leave();
     await other.act();
@@ -238,24 +245,24 @@ describe('LeftRecords', () => {
       covered: ['LATERAAAAAA'],
     },
     {
-      name: 'a number that is none in the register',
+      name: 'a negative number in the register',
       damage: () => ({ ...putReplica('KILLEDAAAAA', 0), value: Buffer.from('-1') }),
       detail: 'Cannot read sys/ckpt/of/KILLEDAAAAA',
       covered: ['LATERAAAAAA'],
     },
     {
-      name: 'a number in the register beyond those that are covered',
+      name: 'a backlog in the register that lies beyond the covered records',
       damage: () => ({ ...putReplica('KILLEDAAAAA', 0), value: Buffer.from('0 2') }),
       detail: 'Cannot read sys/ckpt/of/KILLEDAAAAA',
       covered: ['LATERAAAAAA'],
     },
     {
-      name: 'a name that is none in the register',
+      name: 'an invalid replica id in the register',
       damage: () => putReplica('A', 0),
       detail: 'Cannot read sys/ckpt/of/A',
       covered: ['KILLEDAAAAA', 'LATERAAAAAA'],
     },
-  ])('says that $name is damaged, signs nothing over it, and goes on with the others', async (row) => {
+  ])('reports $name as corrupt, does not sign it, and continues with the other replicas', async (row) => {
     await new Replica('LATERAAAAAA').start();
     await killed.act(80);
     const put = row.damage(new Uint8Array(100));
@@ -265,11 +272,11 @@ describe('LeftRecords', () => {
     const last = await other.checkpoints.chain.claimsOf(row.covered.length);
     expect(last?.au).toEqual([['LATERAAAAAA', 1, expect.any(String)]]);
     expect(await other.checkpoints.chain.claimsOf(row.covered.length + 1)).toBeUndefined();
-    // What was changed stays as it is, for whoever looks into it.
+    // The corrupt entry stays in the store for investigation.
     expect((await memory.range({ key: put.key })).entries).toHaveLength(1);
   });
 
-  test('does not take a store without an answer for a damaged record', async () => {
+  test('does not mistake an unresponsive store for a corrupt record', async () => {
     await killed.act();
     other.store.choose = () => 'lost';
     await expect(other.left.cover()).rejects.toMatchObject({ code: 'unavailable' });
@@ -277,8 +284,8 @@ describe('LeftRecords', () => {
   });
 });
 
-describe('lines that the sinks of a process had not written when it ended', () => {
-  /** So many minutes of processes that live. */
+describe("lines that a stopped replica's sinks had not written", () => {
+  /** Runs the given replicas' periodic work for a number of minutes. */
   async function live(minutes: number, ...replicas: readonly Replica[]): Promise<void> {
     for (let minute = 0; minute < minutes; minute += 1) {
       for (const replica of replicas) {
@@ -289,7 +296,7 @@ describe('lines that the sinks of a process had not written when it ended', () =
     }
   }
 
-  test('go to the sinks of another, although checkpoints cover them all', async () => {
+  test("reach another replica's sinks, even though checkpoints cover them all", async () => {
     killed.sink.stick();
     await killed.act(70);
     await killed.checkpoints.write();
@@ -299,7 +306,7 @@ describe('lines that the sinks of a process had not written when it ended', () =
     expect(await register()).toEqual(['OTHERAAAAAA 1']);
   });
 
-  test('go there with the checkpoints since then, when nobody else was there to pass them on', async () => {
+  test('are forwarded with the later checkpoints when no other replica was running to forward those', async () => {
     await other.checkpoints.write();
     killed.sink.stick();
     for (let minute = 0; minute < 5; minute += 1) {
@@ -318,7 +325,7 @@ describe('lines that the sinks of a process had not written when it ended', () =
     expect(new Set(linesOf(next)[0]).size).toBe(next.lines.length);
   });
 
-  test('stay known until the sinks of another have written them, and are given to these once', async () => {
+  test("stay in the register until another replica's sinks have written them, and are forwarded only once", async () => {
     killed.sink.stick();
     await killed.act(3);
     await killed.checkpoints.write();
@@ -326,7 +333,7 @@ describe('lines that the sinks of a process had not written when it ended', () =
     other.sink.stick();
     await live(10, other);
     expect(await register()).toEqual(['KILLEDAAAAA 5 2 1', 'OTHERAAAAAA 1 2 1']);
-    // It ends as well, and the next one brings the lines of both.
+    // The second replica stops too, and a third delivers the lines of both.
     const next = await new Replica('NEXTAAAAAAA').start();
     await live(5, next);
     expect(verify(linesOf(killed, other, next))).toMatchObject({ findings: [], uncovered: 0 });
@@ -335,7 +342,7 @@ describe('lines that the sinks of a process had not written when it ended', () =
     expect(new Set(linesOf(other)[0]).size).toBe(other.lines.length);
   });
 
-  test('are left to the process itself while it lives, however long its sinks take', async () => {
+  test('are not taken over while the replica is running, however slow its sinks are', async () => {
     killed.sink.stick();
     await killed.act();
     await live(70, killed, other);
@@ -347,7 +354,7 @@ describe('lines that the sinks of a process had not written when it ended', () =
     expect(await register()).toEqual(['OTHERAAAAAA 1']);
   });
 
-  test('count a record that another process has covered while it was not certain here', async () => {
+  test('include a record that another replica checkpointed before it was settled', async () => {
     killed.trail.settle(killed.leaveOpen(), 'unknown');
     await killed.act();
     await other.coverAfter();
@@ -358,8 +365,8 @@ describe('lines that the sinks of a process had not written when it ended', () =
   });
 });
 
-describe('a process that was taken for dead and is not', () => {
-  test('goes on after the checkpoint that covers it', async () => {
+describe('a running replica that was assumed to have stopped', () => {
+  test('continues after the checkpoint that covers its records', async () => {
     await killed.act(4);
     await other.coverAfter();
     await killed.act(2);
@@ -371,7 +378,7 @@ describe('a process that was taken for dead and is not', () => {
     expect(await register()).toEqual(['KILLEDAAAAA 8', 'OTHERAAAAAA 1']);
   });
 
-  test('also when its own checkpoint was on its way', async () => {
+  test('continues when its own checkpoint was still in flight', async () => {
     await killed.act(2);
     killed.store.choose = ({ transaction }) =>
       transaction?.then.some((operation) => operation.do === 'put' && operation.key === checkpointPaths.head) === true
@@ -387,7 +394,7 @@ describe('a process that was taken for dead and is not', () => {
     expect(verify(linesOf(killed, other))).toMatchObject({ findings: [], uncovered: 0 });
   });
 
-  test('does not enter itself with a number from before, after which its records would be covered again', async () => {
+  test('does not register an outdated sequence number, which would get its records covered twice', async () => {
     await killed.checkpoints.write();
     clock.advance(1800);
     const sent = holdPut(killed, replicaKey(killed.name));
@@ -400,7 +407,7 @@ describe('a process that was taken for dead and is not', () => {
     expect(await register()).toEqual(['OTHERAAAAAA 0']);
   });
 
-  test('does not take the record that closed its number for its own: the change is known not to have happened', async () => {
+  test('reports a change as not applied when another replica filled its sequence number', async () => {
     const { store, trail } = killed;
     const put = { do: 'put', key: 'changed', value: new Uint8Array(1) } as const;
     store.choose = ({ transaction }) => (transaction?.then.includes(put) === true ? 'delayed' : 'none');
@@ -418,7 +425,7 @@ describe('a process that was taken for dead and is not', () => {
   });
 });
 
-describe('the verifier over records that another process covered', () => {
+describe('verifying records that another replica checkpointed', () => {
   beforeEach(async () => {
     killed.leaveOpen();
     await killed.act(3);
@@ -428,27 +435,27 @@ describe('the verifier over records that another process covered', () => {
 
   test.each([
     {
-      name: 'a record that is missing',
+      name: 'a missing record',
       kind: 'gap',
       change: (line: string) => (/"seq":4,/.test(line) ? undefined : line),
     },
     {
-      name: 'the closing record that is missing',
+      name: 'a missing placeholder record',
       kind: 'gap',
       change: (line: string) => (line.includes('replica_ended') ? undefined : line),
     },
     {
-      name: 'a record that was changed',
+      name: 'a modified record',
       kind: 'changed',
       change: (line: string) => line.replace(/"req":"request-1"(?=.*"seq":4,)/, '"req":"request-2"'),
     },
     {
-      name: 'a checkpoint that is missing',
+      name: 'a missing checkpoint',
       kind: 'checkpoint_missing',
       change: (line: string) =>
         line === other.lines.find(({ place }) => 'checkpoint' in place)?.text ? undefined : line,
     },
-  ])('finds $name', ({ kind, change }) => {
+  ])('detects $name', ({ kind, change }) => {
     const files = linesOf(killed, other).map((lines) =>
       lines.map((line) => change(line)).filter((line) => line !== undefined),
     );

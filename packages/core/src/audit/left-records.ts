@@ -1,6 +1,7 @@
 /**
- * What a process left when it ended: any other replica closes the numbers that were left open, gives its own sinks the lines that those of the process had not
- * written, and covers with a checkpoint what none covers (docs/adr/0006). That is right while the process still lives too, only not worth the work.
+ * Recovers the audit records that a stopped replica left behind (docs/adr/0006). Any other replica fills the open
+ * sequence numbers, forwards the unwritten lines to its own sinks, and signs a checkpoint of the remaining records.
+ * This is safe even if the replica is still running; it is only wasted work.
  * @module
  */
 import { auditRecordDigest, AuditRun } from '@letterlock/crypto';
@@ -12,16 +13,17 @@ import type { Checkpoints, LeftRun } from './checkpoints.ts';
 import { readReplica, replicaRegister, type RegisteredReplica } from './replica-register.ts';
 
 /**
- * So long must records stand uncovered, by the clock of who looks, before their process is taken for dead: it covers them
- * every minute itself. Who was taken for dead and is not finds the checkpoint and goes on after it.
+ * How long a replica's records must stay without a checkpoint, by the observer's clock, before the replica is assumed
+ * to have stopped. A running replica writes a checkpoint every minute. If the assumption is wrong, that replica finds
+ * the checkpoint and continues after it.
  */
 export const quietSeconds = 150;
-/** After so long without a sign a process is struck off: one that lives gives one twice as often. */
+/** How long a register entry can stay unchanged before it is removed. A running replica refreshes it twice as often. */
 const silentSeconds = 3600;
-const pageEntries = 256;
-const numbersAtOnce = 64;
-/** More numbers than a process can have open: behind such a gap there is nothing. */
-export const numbersAhead = 4352;
+const pageSize = 256;
+const readBatchSize = 64;
+/** More sequence numbers than a process can have open. No record can follow a gap of this size. */
+export const maxSequenceGap = 4352;
 
 export interface LeftRecordsOptions {
   readonly store: Store;
@@ -29,43 +31,50 @@ export interface LeftRecordsOptions {
   readonly checkpoints: Checkpoints;
   readonly clock: Clock;
   readonly sink: AuditSink;
-  /** Waits, for a while, until the sinks have what they were given. */
+  /** Waits, up to a timeout, until the sinks have written their queued lines. */
   readonly flush: () => Promise<void>;
-  /** Told of each record, or place in the register, that cannot be read: what its process left stays uncovered, and visible. */
+  /**
+   * Called for each unreadable record or register entry. That replica's remaining records get no checkpoint, so that
+   * the problem stays visible.
+   */
   readonly damaged: (error: ProblemError) => void;
 }
 
-/** What a look has found so far of one process. */
-interface Watched {
-  /** That of its place in the register: it moves with each of its checkpoints. */
+/** What the polls so far have observed about one replica. */
+interface WatchedReplica {
+  /** The revision of the replica's register entry, which changes with each of its checkpoints. */
   readonly modRevision: number;
-  /** Monotonic seconds. */
+  /** When that revision was first seen, in monotonic seconds. */
   readonly seenAt: number;
-  /** When there first was a record that no checkpoint covers, or a line that its sinks lacked. */
-  readonly leftAt: number | undefined;
-  /** Last number whose line went to the sinks here. */
-  given: number;
+  /** When the replica was first seen with a record that has no checkpoint, or a line that its sinks lack. */
+  readonly pendingSince: number | undefined;
+  /** The last sequence number that was forwarded to this replica's sinks. */
+  lastForwarded: number;
 }
 
 export class LeftRecords {
-  readonly #o: LeftRecordsOptions;
-  #watched = new Map<string, Watched>();
+  readonly #options: LeftRecordsOptions;
+  #watched = new Map<string, WatchedReplica>();
 
   constructor(options: LeftRecordsOptions) {
-    this.#o = options;
+    this.#options = options;
   }
 
-  /** To be called every minute while unsealed. @returns processes whose last records were covered. @throws 'unavailable', 'sealed', 'internal' */
+  /**
+   * Checkpoints the records of stopped replicas. Call it every minute while the service is unsealed.
+   * @returns The ids of the replicas whose remaining records were checkpointed.
+   * @throws 'unavailable', 'sealed' or 'internal'.
+   */
   async cover(options: CallOptions = {}): Promise<readonly string[]> {
-    const watched = new Map<string, Watched>();
+    const watched = new Map<string, WatchedReplica>();
     const covered: string[] = [];
-    for (const entry of await this.#entries(options)) {
+    for (const entry of await this.#listRegister(options)) {
       try {
         const registered = readReplica(entry);
         if (await this.#coverOne(registered, watched, options)) covered.push(registered.replica);
       } catch (error) {
         if (!isProblemError(error) || error.reason !== 'storage_integrity') throw error;
-        this.#o.damaged(error);
+        this.#options.damaged(error);
       }
     }
     this.#watched = watched;
@@ -74,36 +83,36 @@ export class LeftRecords {
 
   async #coverOne(
     registered: RegisteredReplica,
-    watched: Map<string, Watched>,
+    watched: Map<string, WatchedReplica>,
     options: CallOptions,
   ): Promise<boolean> {
-    const { trail, clock, checkpoints, sink } = this.#o;
+    const { trail, clock, checkpoints, sink } = this.#options;
     const { replica, modRevision } = registered;
     if (replica === trail.replica) return false;
     const nowSeconds = clock.monotonicSeconds();
     const before = this.#watched.get(replica);
     const isSame = before?.modRevision === modRevision;
-    const hasLeft = registered.backlog !== undefined || (await this.#isUncovered(registered, options));
+    const hasPendingLines = registered.backlog !== undefined || (await this.#isUncovered(registered, options));
     const seenAt = isSame ? before.seenAt : nowSeconds;
-    const leftAt = hasLeft ? ((isSame ? before.leftAt : undefined) ?? nowSeconds) : undefined;
-    const now: Watched = { modRevision, seenAt, leftAt, given: before?.given ?? 0 };
+    const pendingSince = hasPendingLines ? ((isSame ? before.pendingSince : undefined) ?? nowSeconds) : undefined;
+    const now: WatchedReplica = { modRevision, seenAt, pendingSince, lastForwarded: before?.lastForwarded ?? 0 };
     watched.set(replica, now);
     const isSilent = nowSeconds - seenAt >= silentSeconds;
-    const isLeft = leftAt !== undefined && nowSeconds - leftAt >= quietSeconds;
-    if (!isLeft && !isSilent) return false;
+    const isAbandoned = pendingSince !== undefined && nowSeconds - pendingSince >= quietSeconds;
+    if (!isAbandoned && !isSilent) return false;
     const run = await this.#close(registered, now, options);
     if (run !== undefined) return checkpoints.cover(run, options);
     if (registered.backlog === undefined || isWritten(sink.backlog(replica))) {
-      await this.#strikeOff(registered, options);
+      await this.#unregister(registered, options);
     }
     return false;
   }
 
-  async #entries(options: CallOptions): Promise<readonly Entry[]> {
+  async #listRegister(options: CallOptions): Promise<readonly Entry[]> {
     const found: Entry[] = [];
     for (let after: string | undefined, hasMore = true; hasMore;) {
-      const request = { prefix: replicaRegister, limit: pageEntries, after };
-      const page = await this.#o.store.range(request, options);
+      const request = { prefix: replicaRegister, limit: pageSize, after };
+      const page = await this.#options.store.range(request, options);
       found.push(...page.entries);
       after = page.entries.at(-1)?.key;
       hasMore = page.hasMore && after !== undefined;
@@ -112,47 +121,54 @@ export class LeftRecords {
   }
 
   async #isUncovered({ replica, through }: RegisteredReplica, options: CallOptions): Promise<boolean> {
-    const { store, trail } = this.#o;
-    const records = await trail.readSome(store, replica, { from: through + 1, count: numbersAtOnce }, options);
+    const { store, trail } = this.#options;
+    const records = await trail.readSome(store, replica, { from: through + 1, count: readBatchSize }, options);
     return records.some((record) => record !== undefined);
   }
 
-  /** Leaves no number open, and gives the lines to the sinks. @returns undefined if all records are covered */
-  async #close(registered: RegisteredReplica, watched: Watched, options: CallOptions): Promise<LeftRun | undefined> {
-    const { store, trail, sink, checkpoints } = this.#o;
+  /**
+   * Fills a replica's open sequence numbers, and forwards its lines to the sinks.
+   * @returns The run to sign, or undefined if checkpoints already cover all its records.
+   */
+  async #close(
+    registered: RegisteredReplica,
+    watched: WatchedReplica,
+    options: CallOptions,
+  ): Promise<LeftRun | undefined> {
+    const { store, trail, sink, checkpoints } = this.#options;
     const { replica, through, backlog } = registered;
-    const { last, open } = await this.#survey(registered, options);
+    const { last, open } = await this.#scanRecords(registered, options);
     for (const seq of open) await trail.fill(store, replica, seq, options);
     const run = new AuditRun();
-    // What is covered cannot change: it is given once, however long the sinks take.
-    const first = Math.max(backlog?.record ?? through + 1, Math.min(watched.given, through) + 1);
-    for (let from = first; from <= last; from += numbersAtOnce) {
-      const count = Math.min(numbersAtOnce, last - from + 1);
+    // Checkpointed records cannot change, so each is forwarded only once, however slow the sinks are.
+    const first = Math.max(backlog?.record ?? through + 1, Math.min(watched.lastForwarded, through) + 1);
+    for (let from = first; from <= last; from += readBatchSize) {
+      const count = Math.min(readBatchSize, last - from + 1);
       const records = await trail.readSome(store, replica, { from, count }, options);
       for (const [index, record] of records.entries()) {
         const seq = from + index;
         if (record === undefined) continue;
         if (seq > through) run.add(auditRecordDigest(record));
         sink.take({ place: { of: replica, seq }, text: decodeUtf8(record) });
-        watched.given = seq;
+        watched.lastForwarded = seq;
       }
     }
     if (backlog !== undefined) await checkpoints.passOnFrom(backlog.checkpoint, options);
-    await this.#o.flush();
+    await this.#options.flush();
     return run.records === 0 ? undefined : { registered, through: last, hash: run.value() };
   }
 
-  /** The last number with a record, and those before it that no record is at and none declares void. */
-  async #survey(
+  /** Finds a replica's last record, and the earlier sequence numbers that are neither stored nor listed as void. */
+  async #scanRecords(
     { replica, through }: RegisteredReplica,
     options: CallOptions,
   ): Promise<{ readonly last: number; readonly open: readonly number[] }> {
-    const { store, trail } = this.#o;
+    const { store, trail } = this.#options;
     const missing = new Set<number>();
     const voids = new Set<number>();
     let last = through;
-    for (let from = through + 1; from <= last + numbersAhead; from += numbersAtOnce) {
-      const records = await trail.readSome(store, replica, { from, count: numbersAtOnce }, options);
+    for (let from = through + 1; from <= last + maxSequenceGap; from += readBatchSize) {
+      const records = await trail.readSome(store, replica, { from, count: readBatchSize }, options);
       for (const [index, record] of records.entries()) {
         const seq = from + index;
         if (record === undefined) {
@@ -166,9 +182,9 @@ export class LeftRecords {
     return { last, open: [...missing].filter((seq) => seq < last && !voids.has(seq)) };
   }
 
-  async #strikeOff({ replica, modRevision }: RegisteredReplica, options: CallOptions): Promise<void> {
+  async #unregister({ replica, modRevision }: RegisteredReplica, options: CallOptions): Promise<void> {
     const key = replicaRegister + replica;
     const compare = [{ key, field: 'mod', is: '=', revision: modRevision } as const];
-    await this.#o.store.transact({ compare, then: [{ do: 'delete', key }] }, options);
+    await this.#options.store.transact({ compare, then: [{ do: 'delete', key }] }, options);
   }
 }

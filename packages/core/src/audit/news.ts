@@ -1,6 +1,7 @@
 /**
- * News: a second copy of those audit records that make other replicas forget something, where they can be found by listing. It is written in the transaction
- * of the change that it tells of, read once by each replica, and taken away when every one has had the time to see it.
+ * Notifies other replicas of changes that invalidate their caches. A news entry is a second copy of the change's audit
+ * record, stored where it can be listed. It is written in the same transaction as the change, read once by each
+ * replica, and deleted when every replica has had time to see it.
  * @module
  */
 import { auditRecordClaims, isProblemError, readClaims, type AuditRecordClaims } from '@letterlock/protocol';
@@ -8,10 +9,10 @@ import type { SealedStore } from '../store/record-kind.ts';
 import type { Barrier, Operation, MachineClock, CallOptions, Entry } from '../store/store.ts';
 import type { AuditAct, AuditFacts } from './record.ts';
 
-/** Parent of all news; each is sealed under it, since who lists does not know the names. */
+/** The parent path of all news. Entries are encrypted under this path, because a reader does not know their names. */
 export const newsParent = 'news';
 
-/** Acts that other replicas hear of, and what each of them keeps in memory that is then old. */
+/** The audit acts that are published as news, and the cache that each one invalidates. */
 export const outdatedBy: { readonly [A in AuditAct]?: 'identities' | 'grants' | 'nothing' } = {
   'identity.register': 'identities',
   'identity.rotate': 'identities',
@@ -19,117 +20,122 @@ export const outdatedBy: { readonly [A in AuditAct]?: 'identities' | 'grants' | 
   'identity.revoke': 'identities',
   'grant.put': 'grants',
   'grant.delete': 'grants',
-  // Told so that a new replica is noticed, or read where it is needed.
+  // These invalidate no cache. They announce a new replica, or a setting that is read when it is needed.
   unseal: 'nothing',
   'peer_unseal.set': 'nothing',
   'images.set': 'nothing',
 };
 
-/** What the transaction of an act must contain besides its record. @param o - `bytes`: the record. */
-export function newsOf(
+/** Returns the operations that publish an audit record as news. For most acts, there are none. */
+export function buildNewsOperations(
   barrier: Barrier,
-  o: { readonly replica: string; readonly seq: number; readonly facts: AuditFacts; readonly bytes: Uint8Array },
+  record: { readonly replica: string; readonly seq: number; readonly facts: AuditFacts; readonly bytes: Uint8Array },
 ): readonly Operation[] {
-  if (o.facts.outcome !== 'ok' || outdatedBy[o.facts.act] === undefined) return [];
-  const key = barrier.keyOf(`${newsParent}/${o.replica}/${o.seq}`);
-  return [{ do: 'put', key, value: barrier.seal(newsParent, o.bytes) }];
+  if (record.facts.outcome !== 'ok' || outdatedBy[record.facts.act] === undefined) return [];
+  const key = barrier.keyOf(`${newsParent}/${record.replica}/${record.seq}`);
+  return [{ do: 'put', key, value: barrier.seal(newsParent, record.bytes) }];
 }
 
-/** News of one page, and of one look: beyond, whoever reads must forget everything. */
-const pageEntries = 256;
-const lookEntries = 4096;
-/** Deletions of one transaction; etcd takes 128 operations. */
-const deletedAtOnce = 100;
-/** So long does news stand, by the clock of whoever takes it away, since it first saw it. */
-const standsSeconds = 10;
+/** The page size for listing news. */
+const pageSize = 256;
+/** The maximum number of entries that one poll reads. If there are more, the reader must clear all its caches. */
+const maxEntriesPerPoll = 4096;
+/** The number of deletions in one transaction. etcd allows 128 operations. */
+const deleteBatchSize = 100;
+/** How long a news entry stays, counted from when the replica that deletes it first saw it. */
+const lifetimeSeconds = 10;
 /**
- * Looks further apart than this may have missed news. Half of its life: a clock that runs at less than half the speed of
- * another is not one.
+ * The longest gap between polls in which no news can be missed. It is half the lifetime of an entry, which allows one
+ * replica's clock to run up to twice as fast as another's.
  */
-const pauseSeconds = 5;
+const maxPollGapSeconds = 5;
 
-/** What a look found. */
+/** The result of one poll for news. */
 export interface News {
-  /** Records of other replicas that were not seen before. */
+  /** The new records from other replicas. */
   readonly records: readonly AuditRecordClaims[];
-  /** There may have been more than these. */
+  /** Whether some news may have been missed. */
   readonly mayHaveMissed: boolean;
 }
 
 export interface NewsFollowerOptions extends SealedStore {
   readonly clock: MachineClock;
-  /** Its own news is none. */
+  /** This replica's id. Its own news is ignored. */
   readonly replica: string;
 }
 
-/** Follows from its construction on. */
+/** Polls for the news that other replicas publish after this object is created. */
 export class NewsFollower {
-  readonly #o: NewsFollowerOptions;
-  /** Store key → when it was first seen, monotonic seconds. */
+  readonly #options: NewsFollowerOptions;
+  /** When each entry was first seen, in monotonic seconds, by store key. */
   #seen = new Map<string, number>();
-  #lookedAt: number;
+  #polledAt: number;
 
   constructor(options: NewsFollowerOptions) {
-    this.#o = options;
-    this.#lookedAt = options.clock.monotonicSeconds();
+    this.#options = options;
+    this.#polledAt = options.clock.monotonicSeconds();
   }
 
-  /** To be called at least every second, one call at a time. @throws 'unavailable', 'sealed': forget everything, some news may not be told again */
+  /**
+   * Polls for news. Call it at least once a second, and never concurrently.
+   * @throws 'unavailable' or 'sealed'. The caller must then clear all caches, because some news may not be returned
+   * again.
+   */
   async look(options: CallOptions = {}): Promise<News> {
-    const beganAt = this.#o.clock.monotonicSeconds();
+    const beganAt = this.#options.clock.monotonicSeconds();
     const { entries, isComplete } = await this.#list(options);
     const seen = new Map<string, number>();
     const records: AuditRecordClaims[] = [];
-    let mayHaveMissed = !isComplete || beganAt - this.#lookedAt > pauseSeconds;
+    let mayHaveMissed = !isComplete || beganAt - this.#polledAt > maxPollGapSeconds;
     for (const entry of entries) {
       const before = this.#seen.get(entry.key);
       seen.set(entry.key, before ?? beganAt);
       if (before !== undefined) continue;
       const record = this.#read(entry);
       if (record === undefined) mayHaveMissed = true;
-      else if (record.rep !== this.#o.replica) records.push(record);
+      else if (record.rep !== this.#options.replica) records.push(record);
     }
     this.#seen = seen;
-    this.#lookedAt = beganAt;
-    await this.#takeAway(beganAt, options);
+    this.#polledAt = beganAt;
+    await this.#deleteExpired(beganAt, options);
     return { records, mayHaveMissed };
   }
 
   async #list(options: CallOptions): Promise<{ readonly entries: readonly Entry[]; readonly isComplete: boolean }> {
-    const { store, barrier } = this.#o;
+    const { store, barrier } = this.#options;
     const prefix = `${barrier.keyOf(newsParent)}/`;
     const entries: Entry[] = [];
     for (let hasMore = true; hasMore;) {
-      if (entries.length >= lookEntries) return { entries, isComplete: false };
+      if (entries.length >= maxEntriesPerPoll) return { entries, isComplete: false };
       const after = entries.at(-1)?.key;
-      const page = await store.range({ prefix, limit: pageEntries, after }, options);
+      const page = await store.range({ prefix, limit: pageSize, after }, options);
       entries.push(...page.entries);
       hasMore = page.hasMore && page.entries.length > 0;
     }
     return { entries, isComplete: true };
   }
 
-  /** @returns undefined for what cannot be read: changed in the store, or by a later version */
+  /** Decrypts a news entry. It returns undefined if the entry was modified, or written in a later version's format. */
   #read({ value }: Entry): AuditRecordClaims | undefined {
     try {
-      return readClaims(auditRecordClaims, this.#o.barrier.open(newsParent, value));
+      return readClaims(auditRecordClaims, this.#options.barrier.open(newsParent, value));
     } catch (error) {
       if (isProblemError(error) && error.code !== 'sealed') return undefined;
       throw error;
     }
   }
 
-  /** Every replica does, and none needs to: what fails is taken away by the next look. */
-  async #takeAway(nowSeconds: number, options: CallOptions): Promise<void> {
-    const old = [...this.#seen].flatMap(([key, at]) => (nowSeconds - at >= standsSeconds ? [key] : []));
-    for (let start = 0; start < old.length; start += deletedAtOnce) {
-      const keys = old.slice(start, start + deletedAtOnce);
-      await this.#o.store.transact({ compare: [], then: keys.map((key) => ({ do: 'delete', key })) }, options);
+  /** Deletes expired news. Every replica does this, so the next poll of any replica makes up for a failure. */
+  async #deleteExpired(nowSeconds: number, options: CallOptions): Promise<void> {
+    const old = [...this.#seen].flatMap(([key, at]) => (nowSeconds - at >= lifetimeSeconds ? [key] : []));
+    for (let start = 0; start < old.length; start += deleteBatchSize) {
+      const keys = old.slice(start, start + deleteBatchSize);
+      await this.#options.store.transact({ compare: [], then: keys.map((key) => ({ do: 'delete', key })) }, options);
     }
   }
 }
 
-/** What is kept in memory of the store. Without a name: all of it. */
+/** The in-memory caches of stored data. Calling `invalidate` without an argument clears the whole cache. */
 export interface KeptAnswers {
   readonly identities: { invalidate(id?: string): void };
   readonly grants: { invalidate(who?: string): void };
@@ -137,18 +143,18 @@ export interface KeptAnswers {
 
 const prefixes = { identities: 'id/', grants: 'grant/' } as const satisfies Record<keyof KeptAnswers, string>;
 
-/** Forgets exactly what the news says has changed; everything if some may be missing or is not understood. */
-export function forgetChanged({ records, mayHaveMissed }: News, kept: KeptAnswers): void {
-  if (mayHaveMissed) forgetEverything(kept);
+/** Invalidates the cache entries that the news names. It clears all caches if news was missed or is not understood. */
+export function forgetChanged({ records, mayHaveMissed }: News, caches: KeptAnswers): void {
+  if (mayHaveMissed) forgetEverything(caches);
   for (const { act, obj } of records) {
     const which = Object.hasOwn(outdatedBy, act) ? outdatedBy[act as AuditAct] : undefined;
     if (which === 'nothing') continue;
-    if (which === undefined || !obj.startsWith(prefixes[which])) forgetEverything(kept);
-    else kept[which].invalidate(obj.slice(prefixes[which].length));
+    if (which === undefined || !obj.startsWith(prefixes[which])) forgetEverything(caches);
+    else caches[which].invalidate(obj.slice(prefixes[which].length));
   }
 }
 
-/** After a look that failed, or as the last resort. */
+/** Clears all caches, for example after a failed poll. */
 export function forgetEverything({ identities, grants }: KeptAnswers): void {
   identities.invalidate();
   grants.invalidate();

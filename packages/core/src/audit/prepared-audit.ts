@@ -1,10 +1,13 @@
-/** A numbered audit record on its way into the transaction of the change that it describes, and who numbers it. @module */
+/**
+ * Defines an audit record that is numbered and ready to join the transaction of the change that it describes.
+ * @module
+ */
 import type { Compare, Operation } from '../store/store.ts';
 import type { AuditFacts } from './record.ts';
 
 /**
- * What became of a record. `taken`: the number is stored with another one, which closes it or was put there by a process that
- * took this one for dead.
+ * The outcome of a record's transaction. `taken` means that a different record holds the sequence number: either this
+ * replica's own placeholder, or one from a replica that assumed that this one had stopped.
  */
 export type AuditOutcome = 'applied' | 'not_applied' | 'taken' | 'unknown';
 
@@ -12,23 +15,30 @@ export interface PreparedAudit {
   readonly seq: number;
   readonly facts: AuditFacts;
   readonly bytes: Uint8Array;
-  /** Earlier numbers that it declares void. */
+  /** The earlier sequence numbers that this record lists as void. */
   readonly voids: readonly number[];
-  /** The number is free: put it in the transaction's compares. */
+  /** The condition that the sequence number is unused. Add it to the transaction's compares. */
   readonly compare: Compare;
   readonly put: Operation & { readonly do: 'put' };
-  /** What other replicas must hear of it, for the transaction as well; for most acts nothing. */
+  /** The operations that notify other replicas, which belong in the same transaction. Most acts have none. */
   readonly news: readonly Operation[];
   readonly get: Operation;
   isSettled: boolean;
 }
 
-/** The part of the trail that a change needs. */
+/** The part of the audit trail that committing a change needs. */
 export interface AuditNumbers {
-  /** Takes the next number. @throws 'unavailable' (reason audit_blocked), 'sealed' */
+  /**
+   * Assigns the next sequence number to a new record.
+   * @throws 'unavailable' (reason `audit_blocked`) or 'sealed'.
+   */
   prepare(facts: AuditFacts): PreparedAudit;
-  /** What fills a number whose transaction had no answer, so that it can never be applied after. @throws 'sealed' */
+  /**
+   * Builds the placeholder for a record whose transaction got no response. Once the placeholder is stored, that
+   * transaction can never be applied.
+   * @throws 'sealed'.
+   */
   closing(record: PreparedAudit): Pick<PreparedAudit, 'compare' | 'put' | 'get'>;
-  /** Says what became of a record; `unknown` may be followed by a better answer. */
+  /** Reports a record's outcome. After `unknown`, call it again when the outcome is known. */
   settle(record: PreparedAudit, outcome: AuditOutcome): void;
 }

@@ -51,9 +51,9 @@ export const auditActs = [
   'workload.alarm',
   'binding.key',
   'binding.purge',
-  /** Fills a number whose transaction had no answer and is now known not to have happened, or lists such numbers. */
+  /** Fills the sequence number of a transaction that got no response and was not applied, or lists such numbers. */
   'audit.void',
-  /** The service deletes all records up to a checkpoint, since their time is over. */
+  /** Announces that the service will delete all records up to a checkpoint, because their retention has expired. */
   'audit.purge',
   /** Holds the reason that the caller gave for the record before it. */
   whyAct,
@@ -61,47 +61,57 @@ export const auditActs = [
 export type AuditAct = (typeof auditActs)[number];
 
 /**
- * How the caller proved itself. `admin`: signature inside the body; `configuration`: applied at initialisation; `service`: the
- * sweeper; `peer`: an attested boot key; `svid`: a pod's certificate; `svid-token`: that and its application's token;
- * `token`: a key that a pod's token has registered for a short time; `mtls`: a TLS client certificate;
- * `connection`: an earlier proof that signed the connection in.
+ * How the caller was authenticated.
+ * - `proof`: a signed proof of this request.
+ * - `mtls`: a TLS client certificate.
+ * - `connection`: an earlier proof that signed the connection in.
+ * - `admin`: a signature inside the request body.
+ * - `configuration`: no caller; the configuration was applied at initialisation.
+ * - `service`: no caller; the service acted by itself, as the sweeper does.
+ * - `peer`: an attested boot key.
+ * - `svid`: a pod's certificate.
+ * - `svid-token`: a pod's certificate and its application's token.
+ * - `token`: a key that was registered for a short time with a pod's token.
  */
 export type AuditFactor =
   'proof' | 'mtls' | 'connection' | 'admin' | 'configuration' | 'service' | 'peer' | 'svid' | 'svid-token' | 'token';
 export type AuditListener = 'direct' | 'agent' | 'peer' | 'none';
-/** What bound the proof to the connection. */
+/** How the proof was bound to the connection. */
 export type ChannelBindingKind = 'exporter' | 'key' | 'none';
 
-/** What the deciding code knows; the trail adds v, rep, seq, at and void. */
+/** The part of an audit record that the calling code supplies. The trail adds `v`, `rep`, `seq`, `at` and `void`. */
 export interface AuditFacts {
   readonly act: AuditAct;
-  /** Identity id of the caller, or `service`. */
+  /** The caller's identity id, or `service`. */
   readonly who: string;
   readonly factor: AuditFactor;
   readonly listener: AuditListener;
   readonly cb: ChannelBindingKind;
-  /** Logical name of the object: `wrap/<id>`, `secret/<path>` or `secret/<path>#<version>`, `id/<id>`, `grant/<who>`, `sys/seal`, a pod's SPIFFE id, `bk/<namespace>/<binding>`. */
+  /**
+   * The object's logical name: `wrap/<id>`, `secret/<path>`, `secret/<path>#<version>`, `id/<id>`, `grant/<who>`,
+   * `sys/seal`, `bk/<namespace>/<binding>`, or a pod's SPIFFE id.
+   */
   readonly obj: string;
   readonly outcome: 'ok' | 'refused';
-  /** Lower snake case reason; `ok` for success. */
+  /** The reason for the outcome in lower snake case, or `ok` for success. */
   readonly reason: string;
-  /** Request id. */
+  /** The request id. */
   readonly req: string;
   /** The reason that the caller gave. It is stored as a second record; see `withWhyRecord`. */
   readonly why?: string;
 }
 export interface AuditRecord extends Omit<AuditFacts, 'why'> {
   readonly v: 1;
-  /** Replica id: first 8 bytes of the boot TLS key's thumbprint, b64u, 11 characters. */
+  /** The replica id: the first 8 bytes of the boot TLS key's thumbprint, as 11 base64url characters. */
   readonly rep: string;
   readonly seq: number;
-  /** Seconds. */
+  /** The Unix time in seconds. */
   readonly at: number;
-  /** Earlier numbers of this replica whose transaction did not happen. */
+  /** This replica's earlier sequence numbers whose transactions were not applied. */
   readonly void: readonly number[];
 }
 
-/** What a proven caller did. */
+/** Builds the audit facts for a successful action by an authenticated caller. */
 export function factsOfCaller(
   caller: Pick<AuditFacts, 'factor' | 'listener'> & {
     readonly id: string;
@@ -133,7 +143,10 @@ export function withWhyRecord(facts: AuditFacts): readonly AuditFacts[] {
   return [facts, { ...facts, act: whyAct, obj: formatWhyObject(facts.obj, facts.why), outcome: 'ok', reason: 'ok' }];
 }
 
-/** What the service did by itself. @param req - what made it do so, in the place of a request's id */
+/**
+ * Builds the audit facts for an action that the service took by itself.
+ * @param req - What triggered the action. It takes the place of a request id.
+ */
 export function factsOfService(act: AuditAct, obj: string, req: string): AuditFacts {
   return {
     act,
@@ -148,7 +161,7 @@ export function factsOfService(act: AuditAct, obj: string, req: string): AuditFa
   };
 }
 
-/** What the configuration asks for at initialisation. */
+/** Builds the audit facts for an action that the configuration requested at initialisation. */
 export function factsOfConfiguration(act: AuditAct, obj: string): AuditFacts {
   return { ...factsOfService(act, obj, 'configuration'), factor: 'configuration' };
 }

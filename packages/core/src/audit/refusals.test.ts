@@ -8,14 +8,14 @@ import { openFacts } from './testing/open-facts.ts';
 describe('recordRefusal()', () => {
   test.each([
     {
-      name: 'a refusal by its reason',
+      name: 'a refusal with its reason',
       error: new ProblemError('denied', { reason: 'no_grant' }),
       reasons: ['no_grant'],
     },
-    { name: 'one without a reason by its code', error: new ProblemError('gone'), reasons: ['gone'] },
-    { name: 'no failed authentication', error: new ProblemError('channel_required'), reasons: [] },
-    { name: 'no failure of the service', error: new ProblemError('unavailable'), reasons: [] },
-    { name: 'no defect', error: new TypeError('x'), reasons: [] },
+    { name: 'the error code of a refusal that has no reason', error: new ProblemError('gone'), reasons: ['gone'] },
+    { name: 'nothing for a failed authentication', error: new ProblemError('channel_required'), reasons: [] },
+    { name: 'nothing for a failure of the service', error: new ProblemError('unavailable'), reasons: [] },
+    { name: 'nothing for an unexpected error', error: new TypeError('x'), reasons: [] },
   ])('records $name', async ({ error, reasons }) => {
     const recorded: AuditFacts[] = [];
     const audit = { record: async (_: unknown, facts: AuditFacts) => void recorded.push(facts) };

@@ -1,6 +1,6 @@
 /**
- * Leaves an audit record of what a proven caller was refused: the one place that says which errors are refusals. A failed authentication is not recorded:
- * nobody is known then.
+ * Records refused requests of authenticated callers, and decides which errors count as refusals. Failed authentication
+ * is not recorded, because the caller is unknown.
  * @module
  */
 import { isProblemError } from '@letterlock/protocol';
@@ -13,22 +13,29 @@ export interface RefusalParts {
   readonly audit: Pick<AuditTrail, 'record'>;
 }
 
-/** @param facts - as if it had been done. @throws 'unavailable' when it cannot be recorded */
+/**
+ * Stores an audit record if `error` is a refusal.
+ * @param facts - The facts as they would be for a successful request.
+ * @throws 'unavailable' if the record cannot be stored.
+ */
 export async function recordRefusal({ store, audit }: RefusalParts, facts: AuditFacts, error: unknown): Promise<void> {
-  // A failure of the service refuses nobody.
+  // A failure of the service itself is not a refusal.
   if (!isProblemError(error) || error.status === 401 || error.status >= 500) return;
   await audit.record(store, { ...facts, outcome: 'refused', reason: error.reason ?? error.code });
 }
 
-/** Does what a caller is permitted, and records if it is refused after all. @throws what it throws, 'unavailable' */
+/**
+ * Runs an authorized action, and stores an audit record if the action itself refuses the request.
+ * @throws The action's error, or 'unavailable' if the refusal cannot be recorded.
+ */
 export async function recordingRefusal<A extends { readonly act: AuditAct }, T>(
   parts: RefusalParts,
   { caller, action }: { readonly caller: Parameters<typeof factsOfCaller>[0]; readonly action: A },
   objectOf: (action: A) => string,
-  answer: () => Promise<T>,
+  perform: () => Promise<T>,
 ): Promise<T> {
   try {
-    return await answer();
+    return await perform();
   } catch (error) {
     await recordRefusal(parts, factsOfCaller(caller, action.act, objectOf(action)), error);
     throw error;

@@ -1,4 +1,7 @@
-/** What retention leaves in the store verifies by itself, wherever the process is killed. @module */
+/**
+ * Tests that the audit trail in the store still verifies after a purge, wherever the process is killed.
+ * @module
+ */
 import { beforeEach, describe, expect, test } from '@jest/globals';
 import { AuditVerifier, generateSigningKey, type AuditReport } from '@letterlock/crypto';
 import { MemoryStore } from '../store/memory-store.ts';
@@ -44,7 +47,7 @@ class Replica {
     this.checkpoints = checkpoints;
   }
 
-  /** Three records, with a number between them that never happened. */
+  /** Writes three records, with a void sequence number between them. */
   async act(): Promise<void> {
     await this.trail.record(this.#store, facts);
     this.trail.settle(this.trail.prepare(facts), 'not_applied');
@@ -57,7 +60,7 @@ class Replica {
     return deleted;
   }
 
-  /** Says what it will delete, proves that and does it. */
+  /** Announces a purge, checkpoints the announcement, and deletes. */
   async purge(): Promise<void> {
     await this.checkpoints.write();
     await this.sweep();
@@ -69,7 +72,7 @@ class Replica {
 let first: Replica;
 let second: Replica;
 
-/** Verifies what the store has, as an offline reader would that got it in order. */
+/** Verifies the records and checkpoints in the store, as an offline reader of the ordered lines would. */
 async function verifyStore(...replicas: readonly Replica[]): Promise<AuditReport> {
   const verifier = new AuditVerifier(key.thumbprint);
   for (const { name: file, trail } of replicas) {
@@ -102,8 +105,8 @@ async function begin(minutes = 8): Promise<void> {
 beforeEach(() => begin());
 
 describe('Retention', () => {
-  test('goes by no single checkpoint of a clock that was wrong for a while', async () => {
-    // Some minutes later than the others: one from the future, and one from long ago.
+  test('does not purge early because of checkpoints from a temporarily wrong clock', async () => {
+    // A few minutes after the others, write one checkpoint from the future and one from long ago.
     for (const by of [365 * 86_400, -365 * 86_400]) {
       clock.step(by);
       await first.act();
@@ -126,7 +129,7 @@ describe('Retention', () => {
     expect((await verifyStore(first, second)).findings).toEqual([]);
   });
 
-  test('deletes what is older, once the trail proves that it will, and leaves a chain that begins at a checkpoint', async () => {
+  test('deletes expired records once the purge is checkpointed, and leaves a chain that starts at a checkpoint', async () => {
     expect(await verifyStore(first, second)).toMatchObject({ findings: [], records: 48, checkpoints: 16 });
     expect(await first.sweep()).toBe(0);
     expect(await first.sweep()).toBe(0);
@@ -134,12 +137,12 @@ describe('Retention', () => {
     await first.checkpoints.write();
     expect(await first.sweep()).toBeGreaterThan(0);
     const report = await verifyStore(first, second);
-    // Two checkpoints a minute: the last of those that are old enough is where the chain begins.
+    // There are two checkpoints a minute, and the chain now starts at the last expired one.
     expect(report).toMatchObject({ findings: [], records: 19, checkpoints: 8, uncovered: 0 });
     expect(report.begins).toEqual({ n: 10, t: clock.nowSeconds() - keep });
   });
 
-  test('goes on from there by whichever replica, once enough has come together for another record', async () => {
+  test('lets any replica purge again once the slack is exceeded', async () => {
     await first.purge();
     const { lastSeq } = second.trail;
     clock.advance(slack - 1);
@@ -154,14 +157,14 @@ describe('Retention', () => {
     expect(await verifyStore(first, second)).toMatchObject({ findings: [], uncovered: 0, begins: { n: 17 } });
   });
 
-  test('several replicas may delete at once', async () => {
+  test('lets several replicas purge concurrently', async () => {
     const replicas = [first, second, new Replica('THIRDAAAAAA')] as const;
     await Promise.all(replicas.map(({ checkpoints }) => checkpoints.write()));
     await Promise.all(replicas.map((replica) => replica.purge()));
     expect(await verifyStore(...replicas)).toMatchObject({ findings: [], begins: { n: 10 }, uncovered: 0 });
   });
 
-  test('deletes the records of the first checkpoint alone, once', async () => {
+  test('purges only once when just the first checkpoint has expired', async () => {
     await begin(0);
     await first.act();
     await first.checkpoints.write();
@@ -173,7 +176,7 @@ describe('Retention', () => {
     expect(await verifyStore(first, second)).toEqual(left);
   });
 
-  test('leaves what no checkpoint covers, however old it is', async () => {
+  test('retains records that no checkpoint covers, however old they are', async () => {
     const killed3 = new Replica('KILLEDAAAAA');
     await killed3.act();
     await killed3.checkpoints.write();
@@ -185,13 +188,13 @@ describe('Retention', () => {
   });
 
   test.each([
-    { name: 'by somebody else', value: async () => Buffer.from('a checkpoint by somebody else') },
-    // Records would look older than they are.
+    { name: 'forged', value: async () => Buffer.from('a checkpoint by somebody else') },
+    // This would make the records look older than they are.
     {
-      name: 'an older one in its place',
+      name: 'replaced by an older one',
       value: async () => (await memory.range({ key: checkpointPaths.at(3) })).entries[0]!.value,
     },
-  ])('leaves everything when the checkpoint over it is $name', async (changed) => {
+  ])('deletes nothing when a checkpoint is $name', async (changed) => {
     const value = await changed.value();
     await memory.transact({ compare: [], then: [{ do: 'put', key: checkpointPaths.at(8), value }] });
     const { size } = memory;
@@ -199,14 +202,14 @@ describe('Retention', () => {
     expect(memory.size).toBe(size);
   });
 
-  test('killed at any call to the store, it leaves a store that verifies, and another replica finishes', async () => {
+  test('leaves a verifiable store when killed at any store call, and another replica finishes the purge', async () => {
     let kills = 0;
-    for (let call = 0, isThrough = false; !isThrough; call += 1) {
+    for (let call = 0, hasCompleted = false; !hasCompleted; call += 1) {
       await begin();
       const crashing = new CrashingStore(memory, { call, when: 'after' });
       const dying = new Replica('DYINGAAAAAA', crashing);
-      isThrough = (await crashing.run(() => dying.purge())) !== killed;
-      kills += isThrough ? 0 : 1;
+      hasCompleted = (await crashing.run(() => dying.purge())) !== killed;
+      kills += hasCompleted ? 0 : 1;
       expect(await verifyStore(first, second, dying)).toMatchObject({ findings: [] });
       clock.advance(slack);
       await second.purge();

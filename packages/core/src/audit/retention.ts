@@ -1,7 +1,7 @@
 /**
- * Deletes audit records whose time is over and which a signed checkpoint covers, and the checkpoints over them, from the oldest on, so that the store always
- * holds a chain that begins at a checkpoint (docs/adr/0006). Nothing is deleted before a checkpoint covers the record that says so: a verifier asks why the
- * beginning is missing.
+ * Deletes expired audit records and their checkpoints (docs/adr/0006). Only checkpointed records are deleted, oldest
+ * first, so the store always holds a chain that starts at a checkpoint. Each purge is first announced in a record, and
+ * waits until a checkpoint covers that record, because a verifier needs proof of why the start is missing.
  * @module
  */
 import { purgeAct, purgeObject } from '@letterlock/crypto';
@@ -12,59 +12,63 @@ import { auditPath, type AuditTrail } from './audit-trail.ts';
 import { checkpointPaths } from './checkpoint-chain.ts';
 import type { Checkpoints } from './checkpoints.ts';
 import { factsOfService } from './record.ts';
-import { numbersAhead } from './left-records.ts';
+import { maxSequenceGap } from './left-records.ts';
 
-/** Of one transaction; etcd takes 128 operations. */
-const numbersAtOnce = 100;
+/** The number of records in one transaction. etcd allows 128 operations. */
+const batchSize = 100;
 
 export interface RetentionOptions extends SealedStore {
   readonly trail: AuditTrail;
   readonly checkpoints: Checkpoints;
-  /** How old a checkpoint is, in seconds or in records since; a later one is never older. */
+  /** Returns a checkpoint's age, in seconds or in records. A later checkpoint must never be older. */
   readonly ageOf: (claims: CheckpointClaims) => number;
-  /** What is younger stays. */
+  /** The retention period, in the unit of `ageOf`. Younger checkpoints are not deleted. */
   readonly keep: number;
-  /** Nothing is deleted until the oldest is older than `keep` by this, since each deletion leaves a record. */
+  /**
+   * How far the oldest checkpoint must exceed `keep` before a purge starts. This batches purges, which each add a
+   * record.
+   */
   readonly slack: number;
 }
 
-/** What the trail says is being deleted. */
+/** A purge that has been announced in the audit trail. */
 interface Purge {
   readonly first: number;
   readonly through: number;
-  /** This replica's last number when that was recorded. */
+  /** This replica's last sequence number when the purge was announced. */
   readonly seq: number;
 }
 
-/** For one unsealed period: after it the store may be another. */
+/** Purges expired audit records. Create a new instance after each unseal, because the store may have been replaced. */
 export class Retention {
-  readonly #o: RetentionOptions;
+  readonly #options: RetentionOptions;
   #purge: Purge | undefined;
-  /** Last deleted number of each replica, as of the checkpoint where the chain began after the last purge. */
+  /** The last deleted sequence number of each replica, as of checkpoint `through`, where the last purge stopped. */
   #deleted = { through: 0, numbers: new Map<string, number>() };
 
   constructor(options: RetentionOptions) {
-    this.#o = options;
+    this.#options = options;
   }
 
   /**
-   * To be called every minute; several replicas may do it at once. The first call records what it will delete, a later one does it.
-   * Yields the number of records after each transaction, so that the caller lets others go first. @throws 'unavailable', 'sealed', 'internal'
+   * Advances the purge: one call announces it, and a later call deletes. Call it every minute; several replicas may do
+   * so at once. It yields the number of records after each transaction, so that the caller can let other work run.
+   * @throws 'unavailable', 'sealed' or 'internal'.
    */
   async *sweep(options: CallOptions = {}): AsyncGenerator<number, void> {
-    this.#purge ??= await this.#begin(options);
-    if (this.#purge === undefined || this.#o.trail.settled.signedThrough < this.#purge.seq) return;
+    this.#purge ??= await this.#announcePurge(options);
+    if (this.#purge === undefined || this.#options.trail.settled.signedThrough < this.#purge.seq) return;
     yield* this.#delete(this.#purge, options);
     this.#purge = undefined;
   }
 
-  async #begin(options: CallOptions): Promise<Purge | undefined> {
-    const { store, trail, checkpoints } = this.#o;
+  async #announcePurge(options: CallOptions): Promise<Purge | undefined> {
+    const { store, trail, checkpoints } = this.#options;
     const isMissing = async (n: number): Promise<boolean> =>
       (await checkpoints.chain.claimsOf(n, options)) === undefined;
-    const first = 1 + (await lastWhere(0, checkpoints.chain.last, isMissing));
-    const through = await this.#lastOver(first, options);
-    // Where the chain begins after a deletion, there are no records any more.
+    const first = 1 + (await findLastMatching(0, checkpoints.chain.last, isMissing));
+    const through = await this.#findLastExpired(first, options);
+    // The checkpoint that starts the chain after a purge has no records left, so there is nothing to delete.
     if (through === undefined || (through === first && (first > 1 || this.#deleted.through === first)))
       return undefined;
     await trail.record(store, factsOfService(purgeAct, purgeObject(through), 'retention'));
@@ -72,11 +76,13 @@ export class Retention {
   }
 
   /**
-   * One after the other: a clock that was wrong for a while has left checkpoints that look too old among young ones, or come
-   * from the future, and go with the next. @returns undefined if the oldest is not over by `slack`
+   * Finds the last checkpoint to purge. The scan is linear, because a temporarily wrong clock leaves checkpoints out of
+   * order. One that looks too old does not expire the younger ones before it, and one from the future is purged with
+   * the next expired one.
+   * @returns Undefined unless the oldest checkpoint has exceeded the retention period by `slack`.
    */
-  async #lastOver(first: number, options: CallOptions): Promise<number | undefined> {
-    const { checkpoints, ageOf, keep, slack } = this.#o;
+  async #findLastExpired(first: number, options: CallOptions): Promise<number | undefined> {
+    const { checkpoints, ageOf, keep, slack } = this.#options;
     let through: number | undefined;
     for (let n = first; n <= checkpoints.chain.last; n += 1) {
       const claims = await checkpoints.chain.claimsOf(n, options);
@@ -88,13 +94,15 @@ export class Retention {
     return through;
   }
 
-  /** Upwards, a checkpoint after its records: whenever this ends, nothing is missing but at the beginning. */
+  /**
+   * Deletes oldest first, and each checkpoint after its records, so that an interruption leaves no gap in the middle.
+   */
   async *#delete({ first, through }: Purge, options: CallOptions): AsyncGenerator<number, void> {
-    const { store, checkpoints } = this.#o;
+    const { store, checkpoints } = this.#options;
     const numbers = this.#deleted.through === first ? this.#deleted.numbers : new Map<string, number>();
     for (let n = first; n <= through; n += 1) {
       const claims = await checkpoints.chain.claimsOf(n, options);
-      // Another replica was faster.
+      // Another replica has already deleted it.
       if (claims === undefined) continue;
       for (const [replica, seq] of claims.au) {
         const before = numbers.get(replica) ?? (await this.#findFirst(replica, seq, options)) - 1;
@@ -112,20 +120,23 @@ export class Retention {
     { from, through }: { readonly from: number; readonly through: number },
     options: CallOptions,
   ): AsyncGenerator<number, void> {
-    for (let start = from; start <= through; start += numbersAtOnce) {
-      const keys = this.#keysOf(replica, start, Math.min(through, start + numbersAtOnce - 1));
-      await this.#o.store.transact({ compare: [], then: keys.map((key) => ({ do: 'delete', key })) }, options);
+    for (let start = from; start <= through; start += batchSize) {
+      const keys = this.#keysOf(replica, start, Math.min(through, start + batchSize - 1));
+      await this.#options.store.transact({ compare: [], then: keys.map((key) => ({ do: 'delete', key })) }, options);
       yield keys.length;
     }
   }
 
-  /** The lowest number with a record up to `through`, or the one after it: below a long gap everything is deleted. */
+  /**
+   * Returns a replica's lowest stored sequence number up to `through`, or `through + 1` if there is none. The search
+   * stops at a long gap, below which everything has been deleted.
+   */
   async #findFirst(replica: string, through: number, options: CallOptions): Promise<number> {
     let first = through + 1;
-    for (let high = through; high > 0 && first - high <= numbersAhead; high -= numbersAtOnce) {
-      const low = Math.max(1, high - numbersAtOnce + 1);
+    for (let high = through; high > 0 && first - high <= maxSequenceGap; high -= batchSize) {
+      const low = Math.max(1, high - batchSize + 1);
       const then = this.#keysOf(replica, low, high).map((key) => ({ do: 'get', key }) as const);
-      const { entries } = await this.#o.store.transact({ compare: [], then }, options);
+      const { entries } = await this.#options.store.transact({ compare: [], then }, options);
       const index = entries.findIndex((entry) => entry !== undefined);
       if (index !== -1) first = low + index;
     }
@@ -133,13 +144,16 @@ export class Retention {
   }
 
   #keysOf(replica: string, from: number, through: number): readonly string[] {
-    const { barrier } = this.#o;
+    const { barrier } = this.#options;
     return Array.from({ length: through - from + 1 }, (_, index) => barrier.keyOf(auditPath(replica, from + index)));
   }
 }
 
-/** The highest number up to `high` for which something holds that holds for `low` and ends once. */
-async function lastWhere(low: number, high: number, holds: (n: number) => Promise<boolean>): Promise<number> {
+/**
+ * Finds the highest number up to `high` for which `holds` is true, by binary search. `holds` must be true from `low` up
+ * to some number, and false above it.
+ */
+async function findLastMatching(low: number, high: number, holds: (n: number) => Promise<boolean>): Promise<number> {
   let [last, end] = [low, high + 1];
   while (end - last > 1) {
     const middle = Math.floor((last + end) / 2);

@@ -1,76 +1,83 @@
 /**
- * The records of one replica whose place is certain: numbers 1 to n, each stored or listed as void by a stored record. It passes no number that is still open:
- * what lies behind it is written to sinks and signed.
+ * Tracks the settled prefix of one replica's audit trail: sequence numbers 1 to n, each either stored or listed as void
+ * by a stored record. The prefix stops before the first unknown outcome, because only its records are written to sinks
+ * and signed.
  * @module
  */
 import { auditRecordDigest, AuditRun } from '@letterlock/crypto';
 
-/** One stored record: its number and its bytes as they were sealed. */
+/** A stored record: its sequence number and its bytes before encryption. */
 export interface SettledRecord {
   readonly seq: number;
   readonly bytes: Uint8Array;
 }
 export type SettledListener = (record: SettledRecord) => void;
 
-/** What a checkpoint says of one replica. */
+/** The run of records that a checkpoint covers for one replica: its last sequence number and its hash. */
 export interface CoveredRun {
   readonly seq: number;
-  /** 43 characters. */
+  /** The hash of the run, as 43 base64url characters. */
   readonly hash: string;
 }
 
 export class SettledPrefix {
   readonly #listeners: SettledListener[] = [];
-  /** Numbers after the prefix that are certain, and those whose record must be read first. */
+  /** The sequence numbers beyond the prefix that are stored or void, or whose record must be read first. */
   readonly #waiting = new Map<number, Uint8Array | 'void' | 'unread'>();
   #through = 0;
-  /** All since the last signed run. */
+  /** The records since the last signed run. */
   #run = new AuditRun();
-  /** Where the last signed run ends. */
+  /** The last sequence number of the last signed run. */
   #signedThrough = 0;
-  /** Digests since the run is being made again. */
-  #since: { readonly seq: number; readonly digest: Uint8Array }[] | undefined;
-  /** All since a run that is being signed. */
+  /** The digests of the records that were settled since a rebuild started. */
+  #settledDuringRebuild: { readonly seq: number; readonly digest: Uint8Array }[] | undefined;
+  /** The records that follow the run that is currently being signed. */
   #next: { readonly seq: number; readonly run: AuditRun } | undefined;
 
-  /** Last number of the prefix. */
+  /** The last sequence number in the prefix. */
   get through(): number {
     return this.#through;
   }
 
-  /** Last number that a checkpoint covers. */
+  /** The last sequence number that a checkpoint covers. */
   get signedThrough(): number {
     return this.#signedThrough;
   }
 
-  /** Called for every record in the order of numbers; it must not throw nor wait. */
+  /** Adds a listener that receives every settled record in sequence order. It must not throw or block. */
   onRecord(listener: SettledListener): void {
     this.#listeners.push(listener);
   }
 
-  /** @param voids - numbers that the record declares void; its own may be among them */
+  /**
+   * Notes that a record is stored.
+   * @param voids - The sequence numbers that the record lists as void, which may include its own.
+   */
   stored(seq: number, bytes: Uint8Array, voids: readonly number[]): void {
     for (const number of voids) if (number > this.#through && number !== seq) this.#waiting.set(number, 'void');
-    if (seq === this.#through + 1) this.#pass(seq, bytes);
+    if (seq === this.#through + 1) this.#append(seq, bytes);
     else this.#waiting.set(seq, bytes);
     this.#advance();
   }
 
-  /** The number is stored, but it is not certain by which of two records. */
+  /** Notes that a sequence number holds an unknown record, which must be read before the prefix can pass it. */
   unread(seq: number): void {
     this.#waiting.set(seq, 'unread');
   }
 
-  /** Numbers whose records must be read, lowest first. */
+  /** Returns the sequence numbers whose records must be read, lowest first. */
   unreadNumbers(limit: number): readonly number[] {
     return [...this.#waiting]
-      .filter(([, what]) => what === 'unread')
+      .filter(([, state]) => state === 'unread')
       .map(([seq]) => seq)
       .toSorted((a, b) => a - b)
       .slice(0, limit);
   }
 
-  /** The run since the last signed one; undefined if nothing is new. One at a time: `signed` or `notSigned` follows. */
+  /**
+   * Starts signing the records since the last signed run. Call `signed` or `notSigned` before signing again.
+   * @returns The run to sign, or undefined if there are no new records.
+   */
   beginSigning(): CoveredRun | undefined {
     if (this.#next !== undefined) throw new TypeError('Cannot sign two runs at once');
     if (this.#run.records === 0) return undefined;
@@ -78,59 +85,66 @@ export class SettledPrefix {
     return { seq: this.#through, hash: this.#run.value() };
   }
 
-  /** The checkpoint is stored. */
+  /** Notes that the checkpoint was stored. */
   signed(): void {
-    if (this.#next === undefined) throw new TypeError('Cannot end a run: none was begun');
+    if (this.#next === undefined) throw new TypeError('Cannot finish signing a run: signing was not started');
     this.#signedThrough = this.#next.seq;
     this.#run = this.#next.run;
     this.#next = undefined;
   }
 
-  /** The checkpoint is not stored and never will be. */
+  /** Notes that the checkpoint was not stored and never will be. */
   notSigned(): void {
     this.#next = undefined;
   }
 
-  /** Another process has signed for this one: the run is to be made again, over what follows. `remade` or `notRemade` follows. */
-  beginRemaking(): { readonly through: number } {
-    if (this.#since !== undefined || this.#next !== undefined) throw new TypeError('Cannot make two runs at once');
-    this.#since = [];
+  /**
+   * Starts rebuilding the unsigned run, after another replica has signed some of its records. Call `finishRebuild` or
+   * `abortRebuild` next.
+   */
+  beginRebuild(): { readonly through: number } {
+    if (this.#settledDuringRebuild !== undefined || this.#next !== undefined)
+      throw new TypeError('Cannot rebuild a run while another is being signed or rebuilt');
+    this.#settledDuringRebuild = [];
     return { through: this.#through };
   }
 
-  /** @param digests - of the records after `signedThrough` that were passed when the remaking began */
-  remade(signedThrough: number, digests: readonly Uint8Array[]): void {
+  /**
+   * Replaces the unsigned run with the records that follow `signedThrough`.
+   * @param digests - The digests of those records that were already settled when the rebuild started.
+   */
+  finishRebuild(signedThrough: number, digests: readonly Uint8Array[]): void {
     const run = new AuditRun();
     for (const digest of digests) run.add(digest);
-    for (const { seq, digest } of this.#since ?? []) if (seq > signedThrough) run.add(digest);
+    for (const { seq, digest } of this.#settledDuringRebuild ?? []) if (seq > signedThrough) run.add(digest);
     this.#run = run;
     this.#signedThrough = signedThrough;
-    this.#since = undefined;
+    this.#settledDuringRebuild = undefined;
   }
 
-  notRemade(): void {
-    this.#since = undefined;
+  abortRebuild(): void {
+    this.#settledDuringRebuild = undefined;
   }
 
   #advance(): void {
     for (;;) {
       const seq = this.#through + 1;
-      const what = this.#waiting.get(seq);
-      if (what === undefined || what === 'unread') return;
+      const state = this.#waiting.get(seq);
+      if (state === undefined || state === 'unread') return;
       this.#waiting.delete(seq);
-      if (what === 'void') this.#through = seq;
-      else this.#pass(seq, what);
+      if (state === 'void') this.#through = seq;
+      else this.#append(seq, state);
     }
   }
 
-  #pass(seq: number, bytes: Uint8Array): void {
+  #append(seq: number, bytes: Uint8Array): void {
     this.#through = seq;
     const digest = auditRecordDigest(bytes);
-    // What another process has signed in advance is in its run.
+    // Skip a record that another replica signed before it was settled here.
     if (seq > this.#signedThrough) {
       this.#run.add(digest);
       this.#next?.run.add(digest);
-      this.#since?.push({ seq, digest });
+      this.#settledDuringRebuild?.push({ seq, digest });
     }
     for (const listener of this.#listeners) listener({ seq, bytes });
   }

@@ -1,13 +1,19 @@
-/** Calls of the store as a coroutine makes them: tests can then try every order in which answers come, or do not. @module */
+/**
+ * Expresses store calls as a coroutine, so that tests can try every order in which responses arrive or are lost.
+ * @module
+ */
 import type { CallOptions, Store, Transaction, TransactionResponse } from '../store/store.ts';
 
 export type StoreCall = { readonly read: string } | { readonly transact: Transaction };
-/** A read has one entry. */
+/** The store's response to a call, or the error instead. A read returns at most one entry. */
 export type StoreReply =
   ({ readonly isAnswered: true } & TransactionResponse) | { readonly isAnswered: false; readonly error: unknown };
 export type StoreCalls<T> = Generator<StoreCall, T, StoreReply>;
 
-/** Makes the calls of a coroutine. @throws what it throws */
+/**
+ * Runs a coroutine against a store and returns its result.
+ * @throws Any error that the coroutine throws.
+ */
 export async function makeCalls<T>(store: Store, calls: StoreCalls<T>, options?: CallOptions): Promise<T> {
   let step = calls.next();
   while (step.done !== true) step = calls.next(await makeCall(store, step.value, options));

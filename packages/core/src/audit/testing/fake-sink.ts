@@ -1,8 +1,11 @@
-/** A sink for tests, which writes at once or, while it is stuck, not at all. @module */
+/**
+ * Provides a sink for tests. It writes immediately, or queues its lines while it is stuck.
+ * @module
+ */
 import { backlogOf, type AuditLine, type AuditSink, type SinkBacklog } from '../audit-sink.ts';
 
 export class FakeSink implements AuditSink {
-  /** What is written. */
+  /** The lines that have been written. */
   readonly lines: AuditLine[] = [];
   readonly #waiting: AuditLine[] = [];
   #isStuck = false;

@@ -1,4 +1,7 @@
-/** What a record says of an ordinary opening, for tests that only need records. @module */
+/**
+ * Provides the audit facts of an ordinary wrap opening, for tests that need any record.
+ * @module
+ */
 import type { AuditFacts } from '../record.ts';
 
 export const openFacts: AuditFacts = {
