@@ -46,7 +46,7 @@ const rows: Readonly<Record<string, readonly [file: string, search: string, repl
   ],
   'a certificate writes without a token': [
     `${core}/proof/second-factor.ts`,
-    `if (writerToken === undefined) throw refusal('writer_token_missing');`,
+    `if (writerToken === undefined) throw createDeniedError('writer_token_missing');`,
     `if (writerToken === undefined) return prove({ ...caller, factor: 'svid-token' }, request);`,
   ],
   'a certificate may come from any issuer': [

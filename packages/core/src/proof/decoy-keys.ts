@@ -1,12 +1,12 @@
 /**
- * Keys that nobody holds, one for each signature algorithm: a signature by an unknown key is verified against one of these, so that "unknown" costs the same
- * work as "bad signature".
+ * Provides a decoy public key for each signature algorithm. A signature from an unknown key is verified against a
+ * decoy, so that an unknown key takes as long to reject as a bad signature.
  * @module
  */
 import { importVerifyingKey, type VerifyingKey } from '@letterlock/crypto';
 import type { ParsedJws, PublicJwk, SignatureAlgorithm } from '@letterlock/protocol';
 
-/** Public halves only; the private halves were never written down. */
+/** The decoy public keys. Their private keys were never stored. */
 const decoys: Readonly<Record<SignatureAlgorithm, PublicJwk>> = {
   ES256: {
     crv: 'P-256',
@@ -36,19 +36,19 @@ const decoys: Readonly<Record<SignatureAlgorithm, PublicJwk>> = {
 
 const imported = new Map<string, VerifyingKey>();
 
-/** Whether a header's algorithm is one of those allowed. */
+/** Returns whether a JWS header's algorithm is allowed. */
 export function isSignatureAlgorithm(algorithm: string): algorithm is SignatureAlgorithm {
   return Object.hasOwn(decoys, algorithm);
 }
 
-/** The key that nobody holds of this algorithm. */
-export function decoyKey(algorithm: SignatureAlgorithm): VerifyingKey {
+/** Returns the decoy key for an algorithm. */
+export function getDecoyKey(algorithm: SignatureAlgorithm): VerifyingKey {
   const key = imported.get(algorithm) ?? importVerifyingKey(decoys[algorithm]);
   imported.set(algorithm, key);
   return key;
 }
 
-/** The same signed bytes under the decoy's name, so that verifying does its whole work. */
-export function addressedTo(jws: ParsedJws, decoy: VerifyingKey): ParsedJws {
+/** Relabels a JWS with the decoy's key id and algorithm, so that verification does not stop early at a mismatch. */
+export function relabelForDecoy(jws: ParsedJws, decoy: VerifyingKey): ParsedJws {
   return { ...jws, header: { ...jws.header, kid: decoy.thumbprint, alg: decoy.algorithm } };
 }

@@ -1,38 +1,42 @@
-/** Where a proof's key is looked up: the port that the registry of identities, the admins and a registration implement. @module */
+/**
+ * Defines how the key of a proof is looked up: among registered identities, among admins, or in a keyset that is being
+ * registered.
+ * @module
+ */
 import type { Keyset, VerifyingKey } from '@letterlock/crypto';
 import type { CallerWorkload } from './proven.ts';
 
-/** A key that may prove requests. */
+/** A key that may sign request proofs. */
 export interface KnownKey {
-  /** Identity id: thumbprint of the key. */
+  /** The identity id, which is the key's thumbprint. */
   readonly id: string;
   readonly verifyingKey: VerifyingKey;
-  /** Current keyset; undefined for an admin, who has a single key. */
+  /** The identity's current keyset. It is undefined for an admin, who has a single key. */
   readonly keyset: Keyset | undefined;
   readonly isAdmin: boolean;
-  /** The pod that the key belongs to. */
+  /** The pod that holds the key, if it is a workload's key. */
   readonly workload?: CallerWorkload;
 }
 
 export interface Directory {
-  /** The key of an identity; undefined when it is unknown or revoked. */
+  /** Returns an identity's key, or undefined if the identity is unknown or revoked. */
   find(id: string): Promise<KnownKey | undefined> | KnownKey | undefined;
-  /** Whether the last `find` gave undefined because of a revocation: for the log only. */
+  /** Returns whether the last `find` returned undefined because of a revocation. Use it only for logging. */
   wasRevoked?(id: string): boolean;
 }
 
-/** Knows only the key of one keyset: for the request that registers it. */
+/** Creates a directory that holds only one keyset's key, for the request that registers that keyset. */
 export function directoryOfKeyset(keyset: Keyset): Directory {
   const known: KnownKey = { id: keyset.id, verifyingKey: keyset.sig, keyset, isAdmin: false };
   return { find: (id) => (id === keyset.id ? known : undefined) };
 }
 
-/** Knows only admins: for requests while the service is sealed. */
+/** Creates a directory that holds only the admins, for requests while the service is sealed. */
 export function directoryOfAdmins(admins: ReadonlyMap<string, KnownKey>): Directory {
   return { find: (id) => admins.get(id) };
 }
 
-/** Asks one directory after the other. */
+/** Combines directories. A lookup returns the first match. */
 export function firstDirectory(...directories: readonly [Directory, ...Directory[]]): Directory {
   return {
     find: async (id) => {

@@ -1,4 +1,7 @@
-/** "Who asks?": nonces, request proofs, signed operations. @module */
+/**
+ * Authenticates callers: nonces, request proofs, second factors and signed admin operations.
+ * @module
+ */
 export * from './directory.ts';
 export * from './nonce-authority.ts';
 export { SecondFactor, type SecondFactorOptions } from './second-factor.ts';

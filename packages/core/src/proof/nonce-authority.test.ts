@@ -6,7 +6,7 @@ import { NonceAuthority, nonceCharacters, RedeemedNonces } from './nonce-authori
 
 const replicaId = Uint8Array.of(1, 2, 3, 4, 5, 6, 7, 8);
 
-/** The same nonce with one bit of one byte changed. */
+/** Returns the nonce with one bit flipped in the byte at `offset`. */
 function flipped(nonce: string, offset: number): string {
   const bytes = decodeBase64url(nonce);
   bytes[offset]! ^= 1;
@@ -28,18 +28,18 @@ describe('NonceAuthority', () => {
     expect(decodeBase64url(nonce).subarray(0, 8)).toEqual(replicaId);
   });
 
-  test('issues no nonce twice', () => {
+  test('never issues the same nonce twice', () => {
     expect(new Set(Array.from({ length: 1000 }, () => authority.issue())).size).toBe(1000);
   });
 
-  test('redeems a nonce once', () => {
+  test('redeems a nonce only once', () => {
     const nonce = authority.issue();
     expect(authority.check(nonce)).toBe('valid');
     expect(authority.redeem(nonce)).toBe(true);
     expect(authority.redeem(nonce)).toBe(false);
   });
 
-  test('checking uses nothing up', () => {
+  test('does not use up a nonce by checking it', () => {
     const nonce = authority.issue();
     for (let time = 0; time < 3; time += 1) expect(authority.check(nonce)).toBe('valid');
     expect(authority.redeem(nonce)).toBe(true);
@@ -47,15 +47,15 @@ describe('NonceAuthority', () => {
 
   test.each([
     { name: 'in its last second', seconds: lifetimes.nonce - 1, verdict: 'valid' },
-    { name: 'when its life is over', seconds: lifetimes.nonce, verdict: 'expired' },
-  ] as const)('is $verdict $name', ({ seconds, verdict }) => {
+    { name: 'at the end of its lifetime', seconds: lifetimes.nonce, verdict: 'expired' },
+  ] as const)('reports a nonce as $verdict $name', ({ seconds, verdict }) => {
     const nonce = authority.issue();
     clock.advance(seconds);
     expect(authority.check(nonce)).toBe(verdict);
     expect(authority.redeem(nonce)).toBe(verdict === 'valid');
   });
 
-  test('a nonce that was found valid still expires', () => {
+  test('expires a nonce that was valid when it was last checked', () => {
     const nonce = authority.issue();
     expect(authority.check(nonce)).toBe('valid');
     clock.advance(lifetimes.nonce);
@@ -63,7 +63,7 @@ describe('NonceAuthority', () => {
     expect(authority.redeem(nonce)).toBe(false);
   });
 
-  test('a forged nonce stays forged, whatever was looked at before', () => {
+  test('rejects a forged nonce regardless of earlier checks', () => {
     const nonce = authority.issue();
     const forged = flipped(nonce, 39);
     for (let time = 0; time < 2; time += 1) {
@@ -74,7 +74,7 @@ describe('NonceAuthority', () => {
     expect(authority.redeem(forged)).toBe(false);
   });
 
-  test('a wall clock that steps back revives nothing', () => {
+  test('does not revive an expired nonce when the wall clock is set back', () => {
     const nonce = authority.issue();
     clock.advance(lifetimes.nonce);
     clock.step(-3600);
@@ -87,39 +87,39 @@ describe('NonceAuthority', () => {
     { name: 'the expiry', offset: 23, verdict: 'forged' },
     { name: 'the first byte of the MAC', offset: 24, verdict: 'forged' },
     { name: 'the last byte of the MAC', offset: 39, verdict: 'forged' },
-  ])('refuses a nonce with another bit in $name', ({ offset, verdict }) => {
+  ])('rejects a nonce with a flipped bit in $name', ({ offset, verdict }) => {
     const nonce = flipped(authority.issue(), offset);
     expect(authority.check(nonce)).toBe(verdict);
     expect(authority.redeem(nonce)).toBe(false);
   });
 
   test.each([
-    { name: 'nothing', text: '' },
-    { name: 'one character less', text: 'A'.repeat(53) },
-    { name: 'one character more', text: 'A'.repeat(55) },
+    { name: 'an empty string', text: '' },
+    { name: 'a nonce that is one character too short', text: 'A'.repeat(53) },
+    { name: 'a nonce that is one character too long', text: 'A'.repeat(55) },
     { name: 'a stray trailing bit', text: `${'A'.repeat(53)}B` },
-    { name: 'other characters', text: '+'.repeat(54) },
-  ])('calls $name malformed', ({ text }) => {
+    { name: 'characters outside base64url', text: '+'.repeat(54) },
+  ])('reports $name as malformed', ({ text }) => {
     expect(authority.check(text)).toBe('malformed');
     expect(authority.redeem(text)).toBe(false);
   });
 
   test.each([
     { name: 'another replica', other: { replicaId: Uint8Array.of(9, 2, 3, 4, 5, 6, 7, 8) } },
-    { name: 'a later start with the same id', other: { replicaId } },
-  ])('refuses a nonce of $name', ({ other }) => {
+    { name: 'a later process with the same replica id', other: { replicaId } },
+  ])('rejects a nonce from $name', ({ other }) => {
     const foreign = new NonceAuthority({ ...other, clock }).issue();
     expect(authority.redeem(foreign)).toBe(false);
   });
 
-  test('refuses a nonce of another replica that has the same key', () => {
+  test('rejects a nonce from another replica that has the same key', () => {
     const key = SecretBytes.random(32);
     const one = new NonceAuthority({ replicaId, key, clock });
     const other = new NonceAuthority({ replicaId: Uint8Array.of(9, 2, 3, 4, 5, 6, 7, 8), key, clock });
     expect(other.check(one.issue())).toBe('foreign');
   });
 
-  test('keeps its own copy of the replica id', () => {
+  test('is unaffected when the caller modifies the replica id', () => {
     const given = replicaId.slice();
     const own = new NonceAuthority({ replicaId: given, clock });
     const nonce = own.issue();
@@ -127,18 +127,18 @@ describe('NonceAuthority', () => {
     expect(own.check(nonce)).toBe('valid');
   });
 
-  test('shows neither key nor memory when printed', () => {
+  test('exposes neither its key nor its used nonces when serialized', () => {
     expect(JSON.stringify(authority)).toBe('{}');
     expect(Object.getOwnPropertyNames(authority)).toEqual([]);
   });
 
-  test('a replica id has eight bytes', () => {
+  test('rejects a replica id that is not 8 bytes long', () => {
     expect(() => new NonceAuthority({ replicaId: new Uint8Array(7), clock })).toThrow('8 bytes');
   });
 });
 
 describe('RedeemedNonces', () => {
-  test('forgets a nonce only after its life, and then ends by itself', () => {
+  test('retains a nonce for its whole lifetime and drops it later', () => {
     const memory = new RedeemedNonces();
     const held = () => memory.generations[0].size + memory.generations[1].size;
     expect(memory.add('a', 0)).toBe(true);

@@ -3,22 +3,22 @@ import { SecretBytes } from '@letterlock/crypto';
 import { lifetimes } from '@letterlock/protocol';
 import { NonceAuthority, RedeemedNonces } from './nonce-authority.ts';
 
-/*
- * An exhaustive search over the production NonceAuthority and its memory: every order of issuing, presenting to either of
- * two replicas again and again, restarting, and passing time, within bounds. Keys are fixed, so an authority is the same
- * whenever it is made; what changes is its memory, which is copied by repeating what was added to it.
+/**
+ * Searches exhaustively for a way to redeem a nonce twice with the production NonceAuthority. Within bounds, it tries
+ * every order of issuing nonces, presenting them to either of two replicas, restarting and advancing time. The keys are
+ * fixed, so an authority's only state is its used nonces, which the search restores by replaying the additions.
  */
 
 interface Bounds {
   readonly nonces: number;
   readonly startsPerReplica: number;
   readonly ticks: number;
-  /** Redemptions of nonces that nobody presents again: they move the generations along. */
+  /** The number of unrelated nonces that are redeemed, which rotates the generations. */
   readonly others: number;
 }
-/** Lands on the last second of a nonce, the first after it, and on both edges of a generation. */
+/** Time steps that reach a nonce's last valid second, the second after it, and both edges of a generation. */
 const tickSeconds = [1, lifetimes.nonce / 2, lifetimes.nonce - 1] as const;
-/** Ages from here on make no difference: every nonce has ended, every generation is over twice. */
+/** The age beyond which states are equivalent: every nonce has expired, and two generations have passed. */
 const longAgo = 2 * lifetimes.nonce;
 type Replica = 0 | 1;
 
@@ -32,7 +32,7 @@ interface Process {
 interface Issued {
   readonly text: string;
   readonly by: Replica;
-  /** Which start of that replica issued it. */
+  /** The index of the replica's process that issued the nonce. */
   readonly start: number;
   readonly at: number;
   readonly accepted: number;
@@ -43,11 +43,11 @@ interface World {
   readonly others: number;
   readonly processes: readonly [Process, Process];
   readonly nonces: readonly Issued[];
-  /** How it came about, for the message of a failure. */
+  /** The steps that led to this state, for the failure message. */
   readonly path: string;
 }
 
-/** Forwards to the memory of the world that is being looked at, and notes what reaches it. */
+/** Forwards to the used nonces of the state that is being explored, and records each addition. */
 class SwitchedMemory extends RedeemedNonces {
   target = new RedeemedNonces();
   noted: readonly Addition[] = [];
@@ -58,7 +58,7 @@ class SwitchedMemory extends RedeemedNonces {
   }
 }
 
-function memoryOf({ additions }: Process): RedeemedNonces {
+function replayAdditions({ additions }: Process): RedeemedNonces {
   const memory = new RedeemedNonces();
   for (const [nonce, atSeconds] of additions) memory.add(nonce, atSeconds);
   return memory;
@@ -86,12 +86,12 @@ class Search {
       nonces: [],
       path: '',
     };
-    const seen = new Set([nameOf(start)]);
+    const seen = new Set([describeState(start)]);
     const open = [start];
     let accepted = 0;
     for (let world = open.pop(); world !== undefined; world = open.pop()) {
-      for (const next of this.#nextOf(world)) {
-        const name = nameOf(next);
+      for (const next of this.#listSuccessors(world)) {
+        const name = describeState(next);
         if (seen.has(name)) continue;
         seen.add(name);
         if (next.nonces.some((nonce) => nonce.accepted > 1)) return { worlds: seen.size, accepted, twice: next.path };
@@ -102,12 +102,12 @@ class Search {
     return { worlds: seen.size, accepted, twice: undefined };
   }
 
-  *#nextOf(world: World): Generator<World> {
+  *#listSuccessors(world: World): Generator<World> {
     const { nonces, startsPerReplica, ticks, others } = this.#bounds;
     const { now, path } = world;
     for (const process of world.processes) {
       const { replica, start } = process;
-      // The replicas are alike, so the first nonce may as well be of the first.
+      // The replicas are symmetric, so only replica 0 needs to issue the first nonce.
       if (world.nonces.length < nonces && (replica === 0 || world.nonces.length > 0)) {
         const text = this.#at(process, now).authority.issue();
         const issued = { text, by: replica, start, at: now, accepted: 0 };
@@ -147,25 +147,25 @@ class Search {
     }
   }
 
-  /** The production object of a process, in the state that it has in this world. */
+  /** Returns a process's production authority, restored to its state in this world. */
   #at(process: Process, now: number): { readonly authority: NonceAuthority; readonly memory: SwitchedMemory } {
     const name = `${process.replica} ${process.start} ${process.startedAt}`;
-    let made = this.#authorities.get(name);
-    if (made === undefined) {
+    let instance = this.#authorities.get(name);
+    if (instance === undefined) {
       this.#now = process.startedAt;
-      made = startProcess(process, this.#clock);
-      this.#authorities.set(name, made);
+      instance = startProcess(process, this.#clock);
+      this.#authorities.set(name, instance);
     }
     this.#now = now;
-    made.memory.target = memoryOf(process);
-    made.memory.noted = process.additions;
-    return made;
+    instance.memory.target = replayAdditions(process);
+    instance.memory.noted = process.additions;
+    return instance;
   }
 }
 
 function startProcess({ replica, start }: Process, clock: ConstructorParameters<typeof NonceAuthority>[0]['clock']) {
   const memory = new SwitchedMemory();
-  // The first byte names the replica and survives a restart, the last one counts starts: what is persisted would be made of the first.
+  // The first byte identifies the replica and survives a restart, as a persisted id would. The last byte counts starts.
   const replicaId = Uint8Array.of(replica, 0, 0, 0, 0, 0, 0, start);
   const key = SecretBytes.take(new Uint8Array(32).fill(16 * replica + start + 1));
   return { authority: new NonceAuthority({ replicaId, key, clock, redeemed: memory }), memory };
@@ -175,11 +175,11 @@ function replaced(processes: World['processes'], process: Process): World['proce
   return process.replica === 0 ? [process, processes[1]] : [processes[0], process];
 }
 
-/** Everything that the future depends on, with times as ages and nonces by number. */
-function nameOf(world: World): string {
+/** Returns a key for everything that affects later steps. Times become ages, and nonces become indexes. */
+function describeState(world: World): string {
   const age = (seconds: number) => Math.min(world.now - seconds, longAgo);
   const processes = world.processes.map((process) => {
-    const memory = memoryOf(process);
+    const memory = replayAdditions(process);
     const generations = memory.generations.map((generation) =>
       world.nonces.map(({ text }) => (generation.has(text) ? 1 : 0)).join(''),
     );
@@ -189,14 +189,14 @@ function nameOf(world: World): string {
   return [world.ticks, world.others, ...processes, ...nonces].join('|');
 }
 
-describe('NonceAuthority over every path', () => {
+describe('NonceAuthority under an exhaustive search', () => {
   test.each([
     { name: 'one nonce, three steps of time', bounds: { nonces: 1, startsPerReplica: 2, ticks: 3, others: 2 } },
     { name: 'two nonces, two steps of time', bounds: { nonces: 2, startsPerReplica: 2, ticks: 2, others: 0 } },
-  ])('accepts no nonce twice: $name', ({ bounds }) => {
+  ])('never accepts a nonce twice: $name', ({ bounds }) => {
     const { worlds, accepted, twice } = new Search(bounds).run();
     expect(twice).toBeUndefined();
-    // A search that goes nowhere, or an authority that accepts nothing, proves nothing.
+    // Guard against a vacuous pass, in which the search explores nothing or no nonce is ever accepted.
     expect(worlds).toBeGreaterThan(5_000);
     expect(accepted).toBeGreaterThan(2_000);
   });

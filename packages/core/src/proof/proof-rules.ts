@@ -1,8 +1,8 @@
 /**
- * What can be wrong with a request proof (docs/protocol.md#4-challenge-and-proof), the first fault wins. Nothing here waits: what is
- * checked after the signature and redeeming the nonce are one step.
- * @mutated
+ * Checks a request proof (docs/protocol.md#4-challenge-and-proof) and throws at the first failure. Everything here is
+ * synchronous, so that the checks after the signature and the use of the nonce are one atomic step.
  * @module
+ * @mutated
  */
 import { hash43 } from '@letterlock/crypto';
 import { isKnownOrigin, ProblemError, type ParsedJws, type ProofClaims } from '@letterlock/protocol';
@@ -12,61 +12,73 @@ import type { NonceAuthority } from './nonce-authority.ts';
 import type { ChannelBindingKind } from '../audit/record.ts';
 import type { Received } from './proven.ts';
 
-/** A proof of right form, with what it is compared with. */
+/** A well-formed proof, together with everything that it is checked against. */
 export interface Attempt {
   readonly received: Received;
   readonly jws: ParsedJws;
   readonly claims: ProofClaims;
   readonly nonces: NonceAuthority;
   readonly publicOrigins: readonly string[];
-  /** Whose key it is, once that is known. */
+  /** The signer's key, once it has been looked up. */
   readonly known?: KnownKey;
 }
 
-/** Before a key is looked up. @throws 'bad_proof', 'bad_nonce' */
+/**
+ * Runs the checks that come before the key lookup.
+ * @throws 'bad_proof' or 'bad_nonce'.
+ */
 export function checkBeforeSignature({ jws, nonces, claims }: Attempt): void {
   if (!isSignatureAlgorithm(jws.header.alg)) throw badProof('proof_alg');
-  // Unknown, foreign or past its life; whether it was used is asked last, when the signature is known to be good.
+  // Reject a nonce that is forged, foreign or expired. Reuse is checked last, after the signature is verified.
   if (nonces.check(claims.nonce) !== 'valid') throw new ProblemError('bad_nonce', { reason: 'nonce_invalid' });
 }
 
-/** Once the signature is good. @throws 'bad_proof', 'channel_required', 'bad_nonce' */
+/**
+ * Checks that a correctly signed proof matches the request and its connection, and uses up its nonce.
+ * @throws 'bad_proof', 'channel_required' or 'bad_nonce'.
+ */
 export function redeemProof(attempt: Attempt): void {
   const { received, claims, nonces, publicOrigins, known } = attempt;
   const { method, path, writerToken, channel } = received;
   if (claims.bh !== received.bodyHash) throw badProof('proof_body_mismatch', 'The proof is for another body');
   if (claims.htm !== method) throw badProof('proof_target_mismatch', 'The proof is for another method');
   if (!claims.htu.endsWith(path)) throw badProof('proof_target_mismatch', 'The proof is for another path');
-  // The origins are those of the configuration: what a client writes into Host proves nothing.
+  // Compare with the configured origins, because the client controls the Host header.
   if (!isKnownOrigin(claims.htu.slice(0, claims.htu.length - path.length), publicOrigins)) {
-    // Whoever proved a key may know; tools that are not ours show nothing else.
+    // The caller has a valid signature, so it may see the origins. Third-party tools show only this detail.
     const origins = publicOrigins.slice(0, 6).join(', ');
-    const detail = `The proof is for another origin than the public ones of the service: ${origins}`;
+    const detail = `The proof is for an origin that is not one of the service's public origins: ${origins}`;
     throw badProof('proof_target_mismatch', detail);
   }
-  // Where no token is taken, a proof that names one is for a request that this is not.
+  // The proof must name exactly the token that came with the request, and no token if there is none.
   if (claims.th !== (writerToken === undefined ? undefined : hash43(writerToken)))
     throw badProof('proof_token_mismatch', 'The proof is for another writer token');
   const binding = bindingOf(attempt);
-  // A workload's key is its certificate's: on the listener for agents, and by nothing but the handshake.
+  // A pod's certificate key is accepted only on the agent listener, and only if the TLS handshake used that key.
   if (known?.workload?.by === 'svid' && (binding !== 'key' || channel.listener !== 'agent'))
     throw new ProblemError('channel_required', { reason: 'svid_channel' });
   if (binding === undefined) {
     const reason = channel.clientKey === undefined ? 'channel_missing' : 'proof_key_mismatch';
     throw new ProblemError('channel_required', { reason: claims.cb === undefined ? reason : 'channel_mismatch' });
   }
-  // A nonce is used up only by a proof that is good in every other respect: nobody can burn another's.
+  // Use up the nonce only after every other check, so that nobody can spend another caller's nonce.
   if (nonces.redeem(claims.nonce)) return;
   const isUsed = nonces.check(claims.nonce) === 'valid';
   throw new ProblemError('bad_nonce', { reason: isUsed ? 'nonce_replayed' : 'nonce_invalid' });
 }
 
-/** One answer for a missing proof, an unknown key and a bad signature; only the log tells them apart. */
+/**
+ * Builds a `bad_proof` error. The reason is only logged, so a caller cannot tell a missing proof, an unknown key and a
+ * bad signature apart.
+ */
 export function badProof(reason: string, detail?: string): ProblemError {
   return new ProblemError('bad_proof', { reason, detail });
 }
 
-/** What binds a proof to its connection (docs/protocol.md#4-challenge-and-proof): `cb` if there is one, else the equality of the two keys. */
+/**
+ * Returns how a proof is bound to its connection (docs/protocol.md#4-challenge-and-proof), or undefined if it is not. A
+ * `cb` claim must equal the TLS exporter value. Without that claim, the proof's key must be the TLS client key.
+ */
 export function bindingOf(attempt: Attempt): Exclude<ChannelBindingKind, 'none'> | undefined {
   const { exporter, clientKey } = attempt.received.channel;
   const { cb } = attempt.claims;

@@ -35,13 +35,13 @@ describe('SecondFactor', () => {
     secondFactor = new SecondFactor({ reviewer, clock, trustDomain });
   });
 
-  test('proves both factors', async () => {
+  test('accepts a certificate and a token of the same pod', async () => {
     const { caller, request } = await secondFactor.prove(proven(), received);
     expect(caller).toMatchObject({ factor: 'svid-token', workload });
     expect(request).toBe('the request');
   });
 
-  test('takes a token without a node', async () => {
+  test('accepts a token without a node UID', async () => {
     const { nodeUid: _, ...facts } = reviewedPod;
     reviewer.tokens.set(writerToken, { facts, audience });
     await expect(secondFactor.prove(proven(), received)).resolves.toBeDefined();
@@ -52,23 +52,23 @@ describe('SecondFactor', () => {
     { name: 'of another ServiceAccount', change: { sa: 'payments' }, reason: 'token_other_service_account' },
     { name: 'of pod A with the token of pod B', change: { pod: otherUid }, reason: 'token_other_pod' },
     { name: 'on another node', change: { nodeUid: otherUid }, reason: 'token_other_node' },
-  ])('refuses a certificate $name, also when the review is remembered', async ({ change, reason }) => {
+  ])('rejects a certificate $name, even when the review is cached', async ({ change, reason }) => {
     const refused = { code: 'denied', reason };
     await expect(secondFactor.prove(proven(change), received)).rejects.toMatchObject(refused);
     await secondFactor.prove(proven(), received);
     await expect(secondFactor.prove(proven(change), received)).rejects.toMatchObject(refused);
   });
 
-  test('refuses a request without a token', async () => {
+  test('rejects a request without a token', async () => {
     const { writerToken: _, ...without } = received;
     const refused = { code: 'denied', reason: 'writer_token_missing' };
     await expect(secondFactor.prove(proven(), without)).rejects.toMatchObject(refused);
   });
 
   test.each([
-    { name: 'nobody', change: undefined },
+    { name: 'no workload', change: undefined },
     { name: 'a key that a token registered', change: { ...workload, by: 'token' } as const },
-  ])('refuses a token beside $name: one factor', async ({ change }) => {
+  ])('rejects a token with $name instead of a certificate', async ({ change }) => {
     const alone = provenCaller({ proof: 'a.b.c', ...(change === undefined ? {} : { workload: change }) }, '');
     await expect(secondFactor.prove(alone, received)).rejects.toMatchObject({ reason: 'svid_missing' });
   });
@@ -76,19 +76,19 @@ describe('SecondFactor', () => {
   test.each([
     { name: 'for another audience', token: { facts: reviewedPod, audience: `letterlock-enrol:${trustDomain}` } },
     { name: 'for another trust domain', token: { facts: reviewedPod, audience: 'letterlock-write:evil.example' } },
-  ])('refuses a token $name', async ({ token }) => {
+  ])('rejects a token $name', async ({ token }) => {
     reviewer.tokens.set(writerToken, token);
     const refused = { code: 'denied', reason: 'token_not_authenticated' };
     await expect(secondFactor.prove(proven(), received)).rejects.toMatchObject(refused);
   });
 
-  test('refuses a token that is too long, without asking', async () => {
+  test('rejects an oversized token without calling the API server', async () => {
     const long = { ...received, writerToken: 'x'.repeat(8193) };
     await expect(secondFactor.prove(proven(), long)).rejects.toMatchObject({ reason: 'token_too_long' });
     expect(reviewer.asked).toBe(0);
   });
 
-  test('remembers a good review for less than ten seconds, and a bad one not at all', async () => {
+  test('caches a successful review for ten seconds, and never caches a failed one', async () => {
     await secondFactor.prove(proven(), received);
     clock.advance(9);
     await secondFactor.prove(proven(), received);
@@ -101,18 +101,18 @@ describe('SecondFactor', () => {
     }
   });
 
-  test('says so when the API server is away', async () => {
+  test('throws `unavailable` when the API server is unavailable', async () => {
     reviewer.isAway = true;
     await expect(secondFactor.prove(proven(), received)).rejects.toMatchObject({ code: 'unavailable' });
   });
 
-  test('is not for another request than the proven one', async () => {
+  test('throws a TypeError for a request other than the authenticated one', async () => {
     await expect(secondFactor.prove(proven(), { ...received, proof: 'x.y.z' })).rejects.toThrow(TypeError);
     await expect(secondFactor.prove(provenCaller({ workload }, ''), received)).rejects.toThrow(TypeError);
   });
 });
 
-describe('verifyProof() of a workload', () => {
+describe('verifyProof() for a workload', () => {
   let fixture: ProofFixture;
   const ofAgent = (change: object = {}) =>
     fixture.receive(fixture.proof({ channelBinding: undefined as never }), {
@@ -124,7 +124,7 @@ describe('verifyProof() of a workload', () => {
     fixture.directory.keys.set(known.id, { ...known, workload });
   });
 
-  test('gives the pod, by the equality of the two keys', async () => {
+  test("returns the pod when the proof's key is the TLS client key", async () => {
     const { caller } = await verifyProof(ofAgent(), '', fixture.context);
     expect(caller).toMatchObject({ factor: 'svid', binding: 'key', listener: 'agent', workload });
   });
@@ -137,11 +137,11 @@ describe('verifyProof() of a workload', () => {
         fixture.receive(fixture.proof(), { channel: { listener: 'agent', clientKey: fixture.person.keyset.sig } }),
     },
     { name: 'without a client certificate', received: () => ofAgent({ clientKey: undefined }) },
-  ])('refuses one $name', async ({ received }) => {
+  ])('rejects a request $name', async ({ received }) => {
     await expect(verifyProof(received(), '', fixture.context)).rejects.toMatchObject({ code: 'channel_required' });
   });
 
-  test('refuses one without a proof, where others need none', async () => {
+  test('requires a proof even on a route that accepts mTLS alone', async () => {
     const context = { ...fixture.context, authentication: 'proof-or-mtls' } as const;
     const received = { ...ofAgent(), proof: undefined };
     await expect(verifyProof(received, '', context)).rejects.toMatchObject({ reason: 'proof_missing' });
@@ -149,12 +149,22 @@ describe('verifyProof() of a workload', () => {
 
   const th = hash43(writerToken);
   test.each([
-    { name: 'a token that the proof names', token: writerToken, th, reason: undefined },
-    { name: 'neither', token: undefined, th: undefined, reason: undefined },
-    { name: 'a token that the proof does not name', token: writerToken, th: undefined, reason: 'proof_token_mismatch' },
-    { name: 'another token', token: 'another', th, reason: 'proof_token_mismatch' },
-    { name: 'no token although the proof names one', token: undefined, th, reason: 'proof_token_mismatch' },
-  ])('with $name', async ({ token, th: tokenHash, reason }) => {
+    { name: 'accepts a token that the proof names', token: writerToken, th, reason: undefined },
+    { name: 'accepts no token when the proof names none', token: undefined, th: undefined, reason: undefined },
+    {
+      name: 'rejects a token that the proof does not name',
+      token: writerToken,
+      th: undefined,
+      reason: 'proof_token_mismatch',
+    },
+    {
+      name: 'rejects a different token from the one that the proof names',
+      token: 'another',
+      th,
+      reason: 'proof_token_mismatch',
+    },
+    { name: 'rejects a missing token when the proof names one', token: undefined, th, reason: 'proof_token_mismatch' },
+  ])('$name', async ({ token, th: tokenHash, reason }) => {
     const proof = fixture.proof({
       channelBinding: undefined as never,
       ...(tokenHash === undefined ? {} : { writerTokenHash: tokenHash }),

@@ -16,33 +16,45 @@ const nodeUid = 'authentication.kubernetes.io/node-uid';
 const otherUid = 'ffffffff-2b39-4c52-9c0e-5a1f7d3e8b60';
 
 describe('readTokenReview()', () => {
-  test('gives the facts of a genuine token', () => {
+  test('returns the pod and ServiceAccount of a valid token', () => {
     expect(readTokenReview(genuine, audience)).toEqual({ isGenuine: true, facts: reviewedPod });
   });
 
-  test('takes a token without a node, as clusters before 1.30 make them', () => {
+  test('accepts a token without a node UID, as clusters before 1.30 issue', () => {
     const { nodeUid: _, ...facts } = reviewedPod;
     expect(readTokenReview(reviewStatus(facts, audience), audience)).toEqual({ isGenuine: true, facts });
   });
 
-  test('takes one of several confirmed audiences', () => {
+  test('accepts a token whose audiences include ours', () => {
     expect(readTokenReview({ ...genuine, audiences: ['other', audience] }, audience).isGenuine).toBe(true);
   });
 
   test.each([
-    { name: 'nothing', status: undefined, reason: 'token_review_form' },
-    { name: 'a list', status: [genuine], reason: 'token_review_form' },
+    { name: 'a missing status', status: undefined, reason: 'token_review_form' },
+    { name: 'a status that is an array', status: [genuine], reason: 'token_review_form' },
     { name: 'a refusal', status: refusedStatus, reason: 'token_not_authenticated' },
-    { name: 'not authenticated', status: { ...genuine, authenticated: false }, reason: 'token_not_authenticated' },
-    { name: 'the word true', status: { ...genuine, authenticated: 'true' }, reason: 'token_not_authenticated' },
+    {
+      name: 'an unauthenticated token',
+      status: { ...genuine, authenticated: false },
+      reason: 'token_not_authenticated',
+    },
+    {
+      name: 'the string "true" for authenticated',
+      status: { ...genuine, authenticated: 'true' },
+      reason: 'token_not_authenticated',
+    },
     {
       name: 'no audience in the status',
       status: { ...genuine, audiences: undefined },
       reason: 'token_audience_not_confirmed',
     },
-    { name: 'no audience confirmed', status: { ...genuine, audiences: [] }, reason: 'token_audience_not_confirmed' },
     {
-      name: 'the audience as a text that contains ours',
+      name: 'an empty list of audiences',
+      status: { ...genuine, audiences: [] },
+      reason: 'token_audience_not_confirmed',
+    },
+    {
+      name: 'audiences that are a string containing ours',
       status: { ...genuine, audiences: `${audience}, other` },
       reason: 'token_audience_not_confirmed',
     },
@@ -59,24 +71,24 @@ describe('readTokenReview()', () => {
     { name: 'a node’s user', status: named('system:node:node-1'), reason: 'token_not_service_account' },
     { name: 'no user', status: { ...genuine, user: undefined }, reason: 'token_not_service_account' },
     {
-      name: 'a user whose name continues',
+      name: 'a username with an extra suffix',
       status: named('system:serviceaccount:shop:orders:x'),
       reason: 'token_not_service_account',
     },
     {
-      name: 'a user whose name has a line before',
+      name: 'a username with an extra line before it',
       status: named('x\nsystem:serviceaccount:shop:orders'),
       reason: 'token_not_service_account',
     },
     {
-      name: 'a name that is a list',
+      name: 'a username that is an array',
       status: named(['system:serviceaccount:shop:orders']),
       reason: 'token_not_service_account',
     },
     { name: 'no pod uid', status: extra({ [podUid]: undefined }), reason: 'token_not_of_a_pod' },
     { name: 'no pod name', status: extra({ [podName]: undefined }), reason: 'token_not_of_a_pod' },
     {
-      name: 'no extra',
+      name: 'a user without extra fields',
       status: { ...genuine, user: { ...genuine.user, extra: undefined } },
       reason: 'token_not_of_a_pod',
     },
@@ -87,7 +99,7 @@ describe('readTokenReview()', () => {
     },
     { name: 'an empty list of pod uids', status: extra({ [podUid]: [] }), reason: 'token_pod_ambiguous' },
     {
-      name: 'a pod uid that is a text',
+      name: 'a pod uid that is not in an array',
       status: extra({ [podUid]: reviewedPod.podUid }),
       reason: 'token_pod_ambiguous',
     },
@@ -103,7 +115,7 @@ describe('readTokenReview()', () => {
       status: extra({ [nodeUid]: [reviewedPod.nodeUid, otherUid] }),
       reason: 'token_node_ambiguous',
     },
-  ])('refuses $name', ({ status, reason }) => {
+  ])('rejects $name', ({ status, reason }) => {
     expect(readTokenReview(status, audience)).toEqual({ isGenuine: false, reason });
   });
 });

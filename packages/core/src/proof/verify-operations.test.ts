@@ -36,7 +36,7 @@ describe('verifyOperations()', () => {
     };
   });
 
-  test('gives the operation, its hash and the admin that signed it', async () => {
+  test('returns the operation, its hash and the admin who signed it', async () => {
     const verified = await verify([signed()]);
     expect(verified).toMatchObject({
       isComplete: true,
@@ -64,19 +64,19 @@ describe('verifyOperations()', () => {
     });
   });
 
-  test('asks for the number of signatures of this operation', async () => {
+  test('looks up the required number of signatures for the operation', async () => {
     const asked: string[] = [];
     await verify([signed()], 1, { k: (op: string) => asked.push(op) });
     expect(asked).toEqual(['identity.put']);
   });
 
-  test('counts signatures without proving anything while some are missing', async () => {
+  test('returns only a count while signatures are missing', async () => {
     const verified = await verify([signed()], 2);
     expect(verified).toMatchObject({ isComplete: false, have: 1, k: 2 });
     expect(verified).not.toHaveProperty('proven');
   });
 
-  test('is complete with as many admins as needed', async () => {
+  test('is complete when enough admins have signed', async () => {
     await expect(verify([signed(), signed({}, bob)], 2)).resolves.toMatchObject({
       isComplete: true,
       signers: [alice.thumbprint, bob.thumbprint],
@@ -85,28 +85,28 @@ describe('verifyOperations()', () => {
 
   const week = lifetimes.operationMaximum;
   test.each([
-    { name: 'that ends now', exp: 0, reason: 'operation_expired' },
-    { name: 'that lives more than seven days', exp: week + 1, reason: 'operation_lifetime' },
-  ])('refuses one $name', async ({ exp, reason }) => {
+    { name: 'that expires now', exp: 0, reason: 'operation_expired' },
+    { name: 'that is valid for more than seven days', exp: week + 1, reason: 'operation_lifetime' },
+  ])('rejects an operation $name', async ({ exp, reason }) => {
     await expect(verify([signed({ exp: clock.nowSeconds() + exp })])).rejects.toEqual(
       expect.objectContaining({ code: 'bad_proof', reason }),
     );
   });
 
   test.each([
-    { name: 'that ends in a second', exp: 1 },
-    { name: 'that lives seven days', exp: week },
-  ])('accepts one $name', async ({ exp }) => {
+    { name: 'that expires in one second', exp: 1 },
+    { name: 'that is valid for seven days', exp: week },
+  ])('accepts an operation $name', async ({ exp }) => {
     await expect(verify([signed({ exp: clock.nowSeconds() + exp })])).resolves.toMatchObject({ isComplete: true });
   });
 
-  test('refuses one for another instance', async () => {
+  test('rejects an operation for another instance', async () => {
     await expect(verify([signed({ inst: randomIdentifier() })])).rejects.toEqual(
       expect.objectContaining({ code: 'bad_proof', reason: 'operation_instance' }),
     );
   });
 
-  test('before initialisation only init is for this instance', async () => {
+  test('accepts only `init` before initialisation, and rejects it afterwards', async () => {
     const none = { inst: undefined };
     const init = {
       op: 'init',
@@ -125,20 +125,20 @@ describe('verifyOperations()', () => {
     );
   });
 
-  test('refuses a signer who is no admin', async () => {
+  test('rejects a signer who is not an admin', async () => {
     await expect(verify([signed({}, generateSigningKey())])).rejects.toEqual(
       expect.objectContaining({ code: 'bad_proof', reason: 'key_unknown' }),
     );
   });
 
-  test("refuses another's signature under an admin's name", async () => {
+  test("rejects a signature by another key under an admin's key id", async () => {
     const forger = { ...generateSigningKey(), thumbprint: alice.thumbprint };
     await expect(verify([signed({}, forger)])).rejects.toEqual(
       expect.objectContaining({ code: 'bad_proof', reason: 'signature_invalid' }),
     );
   });
 
-  test('refuses a second copy with a bad signature, though the first would do', async () => {
+  test('rejects a second copy with a bad signature, even if the first is enough', async () => {
     const forger = { ...generateSigningKey(), thumbprint: bob.thumbprint };
     await expect(verify([signed(), signed({}, forger)])).rejects.toEqual(
       expect.objectContaining({ reason: 'signature_invalid' }),
@@ -151,13 +151,13 @@ describe('verifyOperations()', () => {
     );
   });
 
-  test('does not add up different operations', async () => {
+  test('does not combine the signatures of different operations', async () => {
     await expect(verify([signed(), signed({ nonce: randomIdentifier() }, bob)], 2)).rejects.toEqual(
       expect.objectContaining({ code: 'bad_request', reason: 'operations_differ' }),
     );
   });
 
-  test('a request proof by an admin is no operation', async () => {
+  test("rejects an admin's request proof as an operation", async () => {
     const proof = createProof({
       key: alice,
       method: 'POST',
@@ -172,19 +172,19 @@ describe('verifyOperations()', () => {
     );
   });
 
-  test('operation claims under the typ of an unseal are no operation', async () => {
+  test('rejects operation claims signed with the `typ` of an unseal', async () => {
     const jws = signJws({ typ: typ.unseal, key: alice, claims: operation });
     await expect(verify([jws])).rejects.toEqual(expect.objectContaining({ code: 'bad_encoding', reason: 'wrong_typ' }));
   });
 
-  test('none at all is a mistake of the caller', async () => {
+  test('throws for an empty list of operations', async () => {
     await expect(verify([])).rejects.toThrow('got none');
   });
 });
 
 describe('signaturesNeeded()', () => {
   test.each(['init', 'identity.put', 'identity.revoke', 'grant.put', 'grant.delete', 'seal', 'share.ack'] as const)(
-    'one admin is enough for %s',
+    'requires one admin for %s',
     (op) => {
       expect(signaturesNeeded(op, 3)).toBe(1);
     },

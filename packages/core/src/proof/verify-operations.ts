@@ -1,11 +1,14 @@
-/** Proves administrative operations by the admins' signatures inside the request (docs/protocol.md#41-operations-of-admins). @module */
+/**
+ * Authenticates admin operations by the signatures inside the request (docs/protocol.md#41-operations-of-admins).
+ * @module
+ */
 import { readOperation, type VerifyingKey } from '@letterlock/crypto';
 import { lifetimes, ProblemError, type Operation, type OperationName, type ProblemCode } from '@letterlock/protocol';
 import type { Clock } from '../store/store.ts';
 import { prove, type Proven, type Received } from './proven.ts';
 import { isSignedBy } from './verify-signature.ts';
 
-/** How many admins must sign: one alone, or as many as the threshold of the seal. */
+/** How many admins must sign: a single one, or the quorum that is needed to unseal. */
 type SignatureRule = 'single' | 'quorum';
 const signatureRules: Readonly<Record<OperationName, SignatureRule>> = {
   init: 'single',
@@ -19,38 +22,39 @@ const signatureRules: Readonly<Record<OperationName, SignatureRule>> = {
   'images.set': 'quorum',
 };
 
-/** Number of admins that must sign an operation under a threshold of k. */
+/** Returns how many admins must sign an operation, given the unseal threshold. */
 export function signaturesNeeded(op: OperationName, threshold: number): number {
   return signatureRules[op] === 'single' ? 1 : threshold;
 }
 
 export interface SignedOperationsContext {
   readonly admins: ReadonlyMap<string, VerifyingKey>;
-  /** Absent before initialisation. */
+  /** The instance id. It is undefined before initialisation. */
   readonly inst: string | undefined;
   readonly clock: Clock;
 }
 
-/** An operation whose signatures are all good. */
+/** An operation whose signatures have all been verified. */
 export interface CheckedOperation {
   readonly operation: Operation;
-  /** b64u SHA-256 of the payload: what is remembered so that it is applied once. */
+  /** The SHA-256 hash of the payload, in base64url. It is recorded so that the operation is applied only once. */
   readonly oh: string;
-  /** When it may be forgotten that it was applied, seconds. */
+  /** When the operation expires, in Unix seconds. After that, the record that it was applied can be deleted. */
   readonly exp: number;
-  /** Ids of the admins that signed, in the order given. */
+  /** The ids of the admins who signed, in the order of the request. */
   readonly signers: readonly string[];
 }
 
-/** A proven operation, or the count while signatures are missing. */
+/** An authenticated operation, or only its signature count (`have` of `k`) if more signatures are needed. */
 export type VerifiedOperation = CheckedOperation & { readonly have: number; readonly k: number } & (
     { readonly isComplete: true; readonly proven: Proven<Operation> } | { readonly isComplete: false }
   );
 
 /**
- * Verifies the signed copies of one operation.
- * @param context - `k` gives the number of signatures that an operation needs.
- * @throws 'bad_encoding', 'too_large' for the form, 'bad_request' for copies that do not belong together, 'bad_proof' for all else.
+ * Verifies the signed copies of one operation, and counts them against the number required.
+ * @param context - Its `k` returns the number of signatures that an operation needs.
+ * @throws 'bad_encoding' or 'too_large' for a malformed copy, 'bad_request' for copies that do not belong together, and
+ * 'bad_proof' for any other failure.
  */
 export async function verifyOperations(
   jwss: readonly string[],
@@ -78,7 +82,10 @@ export async function verifyOperations(
   return { ...counted, isComplete: true, proven };
 }
 
-/** The same checks without a request: for an operation that stands as evidence inside another document. What it does is policy's. */
+/**
+ * Verifies the signed copies of an operation without a request, such as one that is evidence in a registration. It does
+ * not check that the operation is authorized; the policy does that.
+ */
 export async function checkOperations(
   jwss: readonly string[],
   { admins, inst, clock }: SignedOperationsContext,
@@ -90,27 +97,27 @@ export async function checkOperations(
   const { exp } = operation;
   const signers = copies.map(({ jws }) => jws.header.kid);
   const nowSeconds = clock.nowSeconds();
-  // What makes the request as a whole wrong. Hashes of the payloads stand for their bytes.
+  // Check the request as a whole first. Equal hashes mean equal payloads.
   if (copies.some((copy) => copy.oh !== oh))
-    throw refusal('bad_request', 'operations_differ', 'The operations do not have the same payload');
+    throw createRefusal('bad_request', 'operations_differ', 'The operations do not have the same payload');
   if (new Set(signers).size !== signers.length)
-    throw refusal('bad_request', 'operation_signer_repeated', 'An admin signed more than one of the operations');
+    throw createRefusal('bad_request', 'operation_signer_repeated', 'An admin signed more than one of the operations');
   for (const { jws } of copies) {
     const admin = admins.get(jws.header.kid);
     const isSigned = await isSignedBy(jws, admin);
-    if (!isSigned) throw refusal('bad_proof', admin === undefined ? 'key_unknown' : 'signature_invalid');
+    if (!isSigned) throw createRefusal('bad_proof', admin === undefined ? 'key_unknown' : 'signature_invalid');
   }
-  // Told only to who has signed.
+  // These checks come after the signatures, so that only an admin can learn their details.
   if (operation.inst !== inst)
-    throw refusal('bad_proof', 'operation_instance', 'The operation is for another instance');
-  if (nowSeconds >= exp) throw refusal('bad_proof', 'operation_expired', 'The operation has expired');
-  // The memory of applied operations ends with their `exp`, so a longer life is not accepted.
-  const longest = lifetimes.operationMaximum;
-  if (exp > nowSeconds + longest)
-    throw refusal('bad_proof', 'operation_lifetime', `The operation expires more than ${longest} s from now`);
+    throw createRefusal('bad_proof', 'operation_instance', 'The operation is for another instance');
+  if (nowSeconds >= exp) throw createRefusal('bad_proof', 'operation_expired', 'The operation has expired');
+  // The record of an applied operation is retained until `exp`, so the lifetime must be bounded.
+  const maxLifetime = lifetimes.operationMaximum;
+  if (exp > nowSeconds + maxLifetime)
+    throw createRefusal('bad_proof', 'operation_lifetime', `The operation expires more than ${maxLifetime} s from now`);
   return { operation, oh, exp, signers };
 }
 
-function refusal(code: ProblemCode, reason: string, detail?: string): ProblemError {
+function createRefusal(code: ProblemCode, reason: string, detail?: string): ProblemError {
   return new ProblemError(code, { reason, detail });
 }

@@ -16,7 +16,7 @@ import { verifyProof } from './verify-proof.ts';
 
 const order = { p256: 0xffffffff00000000ffffffffffffffffbce6faada7179e84f3b9cac2fc632551n } as const;
 
-/** The other signature that ECDSA accepts for the same message: (r, n − s). */
+/** Returns the proof with the second signature that ECDSA accepts for the same message: (r, n − s). */
 function withHighS(compact: string): string {
   const at = compact.lastIndexOf('.') + 1;
   const signature = Buffer.from(decodeBase64url(compact.slice(at)));
@@ -25,7 +25,7 @@ function withHighS(compact: string): string {
   return compact.slice(0, at) + encodeBase64url(Buffer.concat([signature.subarray(0, 32), Buffer.from(other, 'hex')]));
 }
 
-/** The same proof under another header. */
+/** Returns the proof with its header replaced. */
 function withHeader(compact: string, header: object): string {
   return [encodeBase64url(encodeUtf8(JSON.stringify(header))), ...compact.split('.').slice(1)].join('.');
 }
@@ -42,7 +42,7 @@ describe('verifyProof()', () => {
     fixture = new ProofFixture();
   });
 
-  test('gives the caller, the facts of the proof and the request', async () => {
+  test('returns the caller, the details of the proof and the request', async () => {
     const nonce = fixture.nonces.issue();
     const proof = fixture.proof({ nonce });
     const { caller, request } = await verify(fixture.receive(proof));
@@ -67,14 +67,14 @@ describe('verifyProof()', () => {
     expect(caller.id).toBe(fixture.person.keyset.id);
   });
 
-  test('an admin is known as one', async () => {
+  test('marks an admin as an admin', async () => {
     const admin = makeAdmin();
     const directory = directoryOfAdmins(new Map([[admin.known.id, admin.known]]));
     const { caller } = await verify(fixture.receive(fixture.proof({ key: admin.key })), { directory });
     expect(caller).toMatchObject({ id: admin.known.id, isAdmin: true, keyset: undefined });
   });
 
-  test('a keyset that registers vouches for its own key, and for no other', async () => {
+  test("accepts only the keyset's own key during registration", async () => {
     const stranger = makePerson();
     const directory = directoryOfKeyset(stranger.keyset);
     const { caller } = await verify(fixture.receive(fixture.proof({ key: stranger.key })), { directory });
@@ -84,7 +84,7 @@ describe('verifyProof()', () => {
     );
   });
 
-  describe('a proof is for one request', () => {
+  describe('binding a proof to its request', () => {
     test.each([
       { name: 'body', change: { bodyHash: hash43('') }, reason: 'proof_body_mismatch' },
       { name: 'method', change: { method: 'GET' }, reason: 'proof_target_mismatch' },
@@ -94,7 +94,7 @@ describe('verifyProof()', () => {
         change: { path: '/v1/wraps/aAAAAAAAAAAAAAAAAAAAAA/open' },
         reason: 'proof_target_mismatch',
       },
-    ])('refuses it with another $name', async ({ change, reason }) => {
+    ])('rejects a request with a different $name', async ({ change, reason }) => {
       await expect(verify(fixture.receive(fixture.proof(), change))).rejects.toEqual(problem('bad_proof', reason));
     });
 
@@ -106,21 +106,21 @@ describe('verifyProof()', () => {
         target: 'https://LETTERLOCK.example.com/v1/wraps/AAAAAAAAAAAAAAAAAAAAAA/open',
       },
       { name: 'scheme', target: 'http://letterlock.example.com/v1/wraps/AAAAAAAAAAAAAAAAAAAAAA/open' },
-      { name: 'tail', target: `${origin}/v1/wraps/AAAAAAAAAAAAAAAAAAAAAA/open/` },
-    ])('refuses one that was made for another $name', async ({ target }) => {
+      { name: 'path suffix', target: `${origin}/v1/wraps/AAAAAAAAAAAAAAAAAAAAAA/open/` },
+    ])('rejects a proof that was created for a different $name', async ({ target }) => {
       await expect(verify(fixture.receive(fixture.proof({ target })))).rejects.toEqual(
         problem('bad_proof', 'proof_target_mismatch'),
       );
     });
 
-    test('says which part of the form differs, and no value', async () => {
+    test('names the part that differs without revealing its value', async () => {
       const error: unknown = await verify(fixture.receive(fixture.proof(), { method: 'GET' })).catch(
         (thrown: unknown) => thrown,
       );
       expect(toProblemDocument(error)).toMatchObject({ status: 401, detail: 'The proof is for another method' });
     });
 
-    test('says which origins are known, to whoever proved a key', async () => {
+    test('lists the public origins to a caller with a valid signature', async () => {
       const target = 'https://localhost:9000/v1/wraps/AAAAAAAAAAAAAAAAAAAAAA/open';
       const error: unknown = await verify(fixture.receive(fixture.proof({ target }))).catch(
         (thrown: unknown) => thrown,
@@ -129,7 +129,7 @@ describe('verifyProof()', () => {
       expect(toProblemDocument(error).detail).not.toContain('localhost');
     });
 
-    test('accepts a host name with its final dot', async () => {
+    test('accepts a host name with a trailing dot', async () => {
       const target = `${origin}./v1/wraps/AAAAAAAAAAAAAAAAAAAAAA/open`;
       await expect(verify(fixture.receive(fixture.proof({ target })))).resolves.toBeDefined();
     });
@@ -139,21 +139,21 @@ describe('verifyProof()', () => {
       await expect(verify(fixture.receive(fixture.proof({ target })))).resolves.toBeDefined();
     });
 
-    test('refuses one that names a writer token, which this request has not', async () => {
+    test('rejects a proof that names a writer token when the request has none', async () => {
       await expect(verify(fixture.receive(fixture.proof({ writerTokenHash: hash43('token') })))).rejects.toEqual(
         problem('bad_proof', 'proof_token_mismatch'),
       );
     });
   });
 
-  describe('a proof is bound to its connection', () => {
+  describe('binding a proof to its connection', () => {
     const own = () => fixture.person.known.verifyingKey;
     const foreign = makePerson().known.verifyingKey;
 
     test.each([
       { name: 'the exporter', cb: 'same', client: 'none', binding: 'exporter' },
-      { name: 'the exporter, whatever the client certificate', cb: 'same', client: 'foreign', binding: 'exporter' },
-      { name: 'the exporter before the key', cb: 'same', client: 'own', binding: 'exporter' },
+      { name: 'the exporter with an unrelated client certificate', cb: 'same', client: 'foreign', binding: 'exporter' },
+      { name: 'the exporter in preference to the client key', cb: 'same', client: 'own', binding: 'exporter' },
       { name: 'the TLS client key', cb: 'absent', client: 'own', binding: 'key' },
     ] as const)('accepts $name', async ({ cb, client, binding }) => {
       const proof = cb === 'same' ? fixture.proof() : proofWithoutBinding(fixture);
@@ -163,16 +163,26 @@ describe('verifyProof()', () => {
     });
 
     test.each([
-      { name: 'neither', cb: 'absent', client: 'none', reason: 'channel_missing' },
-      { name: 'only the TLS key of another', cb: 'absent', client: 'foreign', reason: 'proof_key_mismatch' },
+      {
+        name: 'a proof with neither an exporter nor a client key',
+        cb: 'absent',
+        client: 'none',
+        reason: 'channel_missing',
+      },
+      {
+        name: "a proof with only someone else's TLS client key",
+        cb: 'absent',
+        client: 'foreign',
+        reason: 'proof_key_mismatch',
+      },
       { name: 'the exporter of another connection', cb: 'other', client: 'none', reason: 'channel_mismatch' },
       {
-        name: 'the exporter of another connection, in spite of the key',
+        name: 'the exporter of another connection, even with the right client key',
         cb: 'other',
         client: 'own',
         reason: 'channel_mismatch',
       },
-    ] as const)('refuses $name', async ({ cb, client, reason }) => {
+    ] as const)('rejects $name', async ({ cb, client, reason }) => {
       const proof =
         cb === 'other' ? fixture.proof({ channelBinding: hash43('relayed') }) : proofWithoutBinding(fixture);
       const clientKey = { none: undefined, foreign, own: own() }[client];
@@ -181,7 +191,7 @@ describe('verifyProof()', () => {
       );
     });
 
-    test('refuses a claimed exporter where the connection has none', async () => {
+    test('rejects a proof that claims an exporter when the connection has none', async () => {
       await expect(verify(fixture.receive(fixture.proof(), { channel: { exporter: undefined } }))).rejects.toEqual(
         problem('channel_required', 'channel_mismatch'),
       );
@@ -189,7 +199,7 @@ describe('verifyProof()', () => {
   });
 
   describe('nonces', () => {
-    test('of 1,000 parallel uses of one proof exactly one succeeds', async () => {
+    test('accepts exactly one of 1,000 concurrent uses of a proof', async () => {
       const received = fixture.receive(fixture.proof());
       const outcomes = await Promise.allSettled(Array.from({ length: 1000 }, () => verify(received)));
       expect(outcomes.filter(({ status }) => status === 'fulfilled')).toHaveLength(1);
@@ -198,7 +208,7 @@ describe('verifyProof()', () => {
       for (const reason of reasons) expect(reason).toEqual(problem('bad_nonce', 'nonce_replayed'));
     });
 
-    test('the other signature of the same message hits the used nonce', async () => {
+    test('rejects a replay with the alternative ECDSA signature', async () => {
       const proof = fixture.proof();
       await verify(fixture.receive(proof));
       const malleated = withHighS(proof);
@@ -206,7 +216,7 @@ describe('verifyProof()', () => {
       await expect(verify(fixture.receive(malleated))).rejects.toEqual(problem('bad_nonce', 'nonce_replayed'));
     });
 
-    test('the other signature is good where the nonce is not used', async () => {
+    test('accepts the alternative ECDSA signature when the nonce is unused', async () => {
       await expect(verify(fixture.receive(withHighS(fixture.proof())))).resolves.toBeDefined();
     });
 
@@ -214,18 +224,18 @@ describe('verifyProof()', () => {
       { name: 'expired', age: lifetimes.nonce, nonce: () => fixture.nonces.issue() },
       { name: 'forged', age: 0, nonce: () => 'A'.repeat(54) },
       {
-        name: 'of another replica',
+        name: 'from another replica',
         age: 0,
         nonce: () => new NonceAuthority({ replicaId: new Uint8Array(8).fill(1), clock: fixture.clock }).issue(),
       },
-    ])('refuses one that is $name before it looks anybody up', async ({ age, nonce }) => {
+    ])('rejects a nonce that is $name before looking up the key', async ({ age, nonce }) => {
       const proof = fixture.proof({ nonce: nonce() });
       fixture.clock.advance(age);
       await expect(verify(fixture.receive(proof))).rejects.toEqual(problem('bad_nonce', 'nonce_invalid'));
       expect(fixture.directory.asked).toEqual([]);
     });
 
-    test('one that ends while its signature is verified was not used', async () => {
+    test('reports a nonce that expires during verification as invalid, not as replayed', async () => {
       const proof = fixture.proof();
       const directory = {
         find: (id: string) => {
@@ -239,7 +249,7 @@ describe('verifyProof()', () => {
     });
 
     test.each([
-      { name: 'a signature by another', spoil: (nonce: string) => fixture.receive(forged(fixture, nonce)) },
+      { name: 'a signature by another key', spoil: (nonce: string) => fixture.receive(forged(fixture, nonce)) },
       {
         name: 'another body',
         spoil: (nonce: string) => fixture.receive(fixture.proof({ nonce }), { bodyHash: hash43('') }),
@@ -252,7 +262,7 @@ describe('verifyProof()', () => {
         name: 'another connection',
         spoil: (nonce: string) => fixture.receive(fixture.proof({ nonce, channelBinding: hash43('relayed') })),
       },
-    ])('a proof with $name uses nothing up', async ({ spoil }) => {
+    ])('does not use up the nonce of a proof with $name', async ({ spoil }) => {
       const nonce = fixture.nonces.issue();
       await expect(verify(spoil(nonce))).rejects.toBeDefined();
       await expect(verify(fixture.receive(fixture.proof({ nonce })))).resolves.toBeDefined();
@@ -260,26 +270,26 @@ describe('verifyProof()', () => {
   });
 
   describe('the key', () => {
-    test('one signature by another key is refused', async () => {
+    test('rejects a signature by another key', async () => {
       await expect(verify(fixture.receive(forged(fixture, fixture.nonces.issue())))).rejects.toEqual(
         problem('bad_proof', 'signature_invalid'),
       );
     });
 
-    // It is not looked at again, which shows on one that is bad.
-    test('a signature that the listener has found to be by this key is believed', async () => {
+    // Use a forged signature, which shows that it is not verified again.
+    test('trusts a signature that the listener has already verified with this key', async () => {
       const signedBy = fixture.person.keyset.id;
       const received = fixture.receive(forged(fixture, fixture.nonces.issue()), { signedBy });
       await expect(verify(received)).resolves.toMatchObject({ caller: { id: signedBy } });
     });
 
-    test('one that the listener has found to be by another key is not', async () => {
+    test('does not trust a signature that the listener verified with another key', async () => {
       const signedBy = generateSigningKey().thumbprint;
       const received = fixture.receive(forged(fixture, fixture.nonces.issue()), { signedBy });
       await expect(verify(received)).rejects.toEqual(problem('bad_proof', 'signature_invalid'));
     });
 
-    test('a good signature by a key that is not registered is refused, whoever has looked', async () => {
+    test('rejects an unregistered key even if the listener verified its signature', async () => {
       const signedBy = fixture.person.keyset.id;
       fixture.directory.keys.clear();
       await expect(verify(fixture.receive(fixture.proof(), { signedBy }))).rejects.toEqual(
@@ -287,7 +297,7 @@ describe('verifyProof()', () => {
       );
     });
 
-    test('an algorithm other than the key has is refused', async () => {
+    test("rejects an algorithm that differs from the key's", async () => {
       const proof = fixture.proof();
       const header = { alg: 'PS256', typ: typ.proof, kid: fixture.person.keyset.id };
       await expect(verify(fixture.receive(withHeader(proof, header)))).rejects.toEqual(
@@ -296,7 +306,7 @@ describe('verifyProof()', () => {
     });
 
     test.each(['none', 'HS256', 'RS256', 'RS1', 'EdDSA', '__proto__', 'constructor'])(
-      'algorithm %s is refused',
+      'rejects the algorithm %s',
       async (alg) => {
         const header = { alg, typ: typ.proof, kid: fixture.person.keyset.id };
         await expect(verify(fixture.receive(withHeader(fixture.proof(), header)))).rejects.toEqual(
@@ -306,13 +316,13 @@ describe('verifyProof()', () => {
       },
     );
 
-    test('one that was revoked between challenge and use is refused, and the log says so', async () => {
+    test('rejects a key that was revoked after the challenge, with the reason key_revoked', async () => {
       const proof = fixture.proof();
       fixture.directory.revoked.add(fixture.person.keyset.id);
       await expect(verify(fixture.receive(proof))).rejects.toEqual(problem('bad_proof', 'key_revoked'));
     });
 
-    test('the log says so also when the directory forgets it while the signature is verified', async () => {
+    test("reports key_revoked even if the directory's cache is cleared during verification", async () => {
       const { revoked } = fixture.directory;
       revoked.add(fixture.person.keyset.id);
       const verifying = verify(fixture.receive(fixture.proof()));
@@ -321,7 +331,7 @@ describe('verifyProof()', () => {
       await expect(verifying).rejects.toEqual(problem('bad_proof', 'key_revoked'));
     });
 
-    test('unknown, revoked, impossible and badly signed look the same from outside', async () => {
+    test('gives the same response for unknown, revoked and malformed key ids and for bad signatures', async () => {
       const unknown = fixture.proof({ key: generateSigningKey() });
       const good = fixture.proof();
       const kids = ['__proto__', '../x', 'constructor', "' OR 1=1 --", 'A'.repeat(43), ''];
@@ -342,7 +352,7 @@ describe('verifyProof()', () => {
     });
   });
 
-  describe('the form', () => {
+  describe('the format', () => {
     const claims = () => ({
       bh: hash43(body),
       cb: fixture.receive(undefined).channel.exporter!,
@@ -352,14 +362,14 @@ describe('verifyProof()', () => {
       nonce: fixture.nonces.issue(),
     });
 
-    test('the same claims under another typ are no proof', async () => {
+    test('rejects valid claims with a different `typ`', async () => {
       const proof = signJws({ typ: typ.operation, key: fixture.person.key, claims: claims() });
       await expect(verify(fixture.receive(proof))).rejects.toEqual(problem('bad_proof', 'proof_type'));
       const control = signJws({ typ: typ.proof, key: fixture.person.key, claims: claims() });
       await expect(verify(fixture.receive(control))).resolves.toBeDefined();
     });
 
-    test.each(['jwk', 'jku', 'x5u', 'x5c', 'crit', 'b64', 'zip'])('header member %s is refused', async (name) => {
+    test.each(['jwk', 'jku', 'x5u', 'x5c', 'crit', 'b64', 'zip'])('rejects the header member %s', async (name) => {
       const header = { alg: 'ES256', typ: typ.proof, kid: fixture.person.keyset.id, [name]: 'x' };
       await expect(verify(fixture.receive(withHeader(fixture.proof(), header)))).rejects.toEqual(
         problem('bad_proof', 'proof_header_forbidden'),
@@ -372,24 +382,24 @@ describe('verifyProof()', () => {
       { name: 'two parts', spoil: (proof: string) => proof.split('.').slice(0, 2).join('.') },
       { name: 'four parts', spoil: (proof: string) => `${proof}.AA` },
       { name: 'JSON serialisation', spoil: () => '{"payload":"","signatures":[]}' },
-      { name: 'nothing', spoil: () => '' },
-    ])('$name is malformed', async ({ spoil }) => {
+      { name: 'an empty string', spoil: () => '' },
+    ])('rejects $name as malformed', async ({ spoil }) => {
       await expect(verify(fixture.receive(spoil(fixture.proof())))).rejects.toEqual(
         problem('bad_proof', 'proof_malformed'),
       );
     });
 
-    test('more than 4 KiB is too large', async () => {
+    test('rejects a proof larger than 4 KiB', async () => {
       await expect(verify(fixture.receive('A'.repeat(4097)))).rejects.toEqual(
         expect.objectContaining({ code: 'too_large' }),
       );
     });
 
     test.each([
-      { name: 'a clock 300 s off is not worth a note', skew: lifetimes.proofSkewLogged, note: undefined },
-      { name: 'a clock further ahead is noted', skew: lifetimes.proofSkewLogged + 1, note: 'clock_skewed' },
-      { name: 'a clock further behind is noted', skew: -lifetimes.proofSkewLogged - 1, note: 'clock_skewed' },
-    ])('$name, and refused is neither', async ({ skew, note }) => {
+      { name: '300 s off without a note', skew: lifetimes.proofSkewLogged, note: undefined },
+      { name: 'further ahead with a note', skew: lifetimes.proofSkewLogged + 1, note: 'clock_skewed' },
+      { name: 'further behind with a note', skew: -lifetimes.proofSkewLogged - 1, note: 'clock_skewed' },
+    ])('accepts a clock that is $name', async ({ skew, note }) => {
       const { caller } = await verify(fixture.receive(fixture.proof({ iat: fixture.clock.nowSeconds() + skew })));
       expect(caller.note).toBe(note);
     });
@@ -400,7 +410,7 @@ describe('verifyProof()', () => {
     const withCertificate = () =>
       fixture.receive(undefined, { channel: { clientKey: fixture.person.known.verifyingKey } });
 
-    test('the TLS client key is the identity where the route allows it', async () => {
+    test('authenticates by the TLS client key when the route allows it', async () => {
       const { caller } = await verify(withCertificate(), mtls);
       expect(caller).toMatchObject({
         id: fixture.person.keyset.id,
@@ -412,18 +422,18 @@ describe('verifyProof()', () => {
       });
     });
 
-    test('it is not where the route wants a proof', async () => {
+    test('rejects a TLS client key alone when the route requires a proof', async () => {
       await expect(verify(withCertificate())).rejects.toEqual(problem('bad_proof', 'proof_missing'));
     });
 
-    test('nothing at all is refused', async () => {
+    test('rejects a request without any credential', async () => {
       await expect(verify(fixture.receive(undefined), mtls)).rejects.toEqual(problem('bad_proof', 'proof_missing'));
     });
 
     test.each([
       { name: 'an unknown key', isKnown: false, reason: 'key_unknown' },
       { name: 'a revoked key', isKnown: true, reason: 'key_revoked' },
-    ])('$name is refused', async ({ isKnown, reason }) => {
+    ])('rejects $name', async ({ isKnown, reason }) => {
       if (isKnown) fixture.directory.revoked.add(fixture.person.keyset.id);
       else fixture.directory.keys.clear();
       await expect(verify(withCertificate(), mtls)).rejects.toEqual(problem('bad_proof', reason));
@@ -441,7 +451,7 @@ describe('verifyProof()', () => {
         return { ...fixture.receive(undefined), channel: received.channel };
       };
 
-      test('stands for the proofs of later requests where the route allows it', async () => {
+      test('needs no proof for later requests when the route allows it', async () => {
         const later = await signIn();
         const { caller } = await verify(later, byConnection);
         expect(caller).toMatchObject({
@@ -457,22 +467,22 @@ describe('verifyProof()', () => {
       });
 
       test.each([
-        { name: 'a proof that did not ask for it', more: { signsIn: false } },
+        { name: 'a proof that did not request sign-in', more: { signsIn: false } },
         {
-          name: 'a proof that the TLS client key binds',
+          name: 'a proof that is bound by the TLS client key',
           change: { channelBinding: undefined as never },
           more: () => ({ channel: { clientKey: fixture.person.known.verifyingKey } }),
         },
-      ])('is not made by $name', async ({ change = {}, more }) => {
+      ])('is not created by $name', async ({ change = {}, more }) => {
         const { channel } = await signIn(change, typeof more === 'function' ? more() : more);
         expect(channel.signedInAs).toBeUndefined();
       });
 
-      test('is not made where only a proof counts: the key may be one that is being registered', async () => {
+      test('is not created on a route that accepts only proofs, where the key may be unregistered', async () => {
         expect((await signIn({}, {}, { authentication: 'proof' })).channel.signedInAs).toBeUndefined();
       });
 
-      test('is not made by an admin or a pod', async () => {
+      test('is not created by an admin or a pod', async () => {
         const { id } = fixture.person.keyset;
         const { known } = fixture.person;
         const workload = { by: 'token', td: 'demo.example', ns: 'shop', sa: 'web', pod: 'uid' } as never;
@@ -485,21 +495,21 @@ describe('verifyProof()', () => {
         }
       });
 
-      test('ends with the identity', async () => {
+      test('is rejected once its identity is revoked', async () => {
         const later = await signIn();
         fixture.directory.revoked.add(fixture.person.keyset.id);
         await expect(verify(later, byConnection)).rejects.toEqual(problem('bad_proof', 'key_revoked'));
       });
     });
 
-    test('a bad proof is not saved by a good certificate', async () => {
+    test('rejects a bad proof even with a valid client certificate', async () => {
       const received = { ...withCertificate(), proof: forged(fixture, fixture.nonces.issue()) };
       await expect(verify(received, mtls)).rejects.toEqual(problem('bad_proof', 'signature_invalid'));
     });
   });
 });
 
-/** A proof in the person's name by somebody else's key. */
+/** Creates a proof that claims the person's key id but is signed by another key. */
 function forged(fixture: ProofFixture, nonce: string): string {
   return fixture.proof({ key: { ...generateSigningKey(), thumbprint: fixture.person.keyset.id }, nonce });
 }

@@ -3,8 +3,8 @@ import { generateSigningKey, publicOf, signJws, verifyJws, type SigningKeyKind }
 import { limits, parseJws, typ } from '@letterlock/protocol';
 import { isSignedBy, type Verify } from './verify-signature.ts';
 
-/** Names the algorithms that were verified. */
-function counting(): { readonly verify: Verify; readonly verified: string[] } {
+/** Creates a verifier that records the algorithm of each verification. */
+function createRecordingVerifier(): { readonly verify: Verify; readonly verified: string[] } {
   const verified: string[] = [];
   const verify: Verify = (jws, key) => {
     verified.push(key.algorithm);
@@ -23,25 +23,25 @@ describe('isSignedBy()', () => {
     };
   };
 
-  test.each(kinds)('is true for a signature by a %s key', async (kind) => {
+  test.each(kinds)('returns true only for the %s key that signed', async (kind) => {
     const { jws, key } = signed(kind);
     await expect(isSignedBy(jws, key)).resolves.toBe(true);
     await expect(isSignedBy(jws, signed(kind).key)).resolves.toBe(false);
   });
 
-  test.each(kinds)('an unknown %s key is false and costs one verification, as a known one does', async (kind) => {
+  test.each(kinds)('returns false for an unknown %s key after one verification, as for a known key', async (kind) => {
     const { jws, key } = signed(kind);
-    const known = counting();
-    const unknown = counting();
+    const known = createRecordingVerifier();
+    const unknown = createRecordingVerifier();
     await expect(isSignedBy(jws, key, known.verify)).resolves.toBe(true);
     await expect(isSignedBy(jws, undefined, unknown.verify)).resolves.toBe(false);
     expect(known.verified).toEqual([key.algorithm]);
     expect(unknown.verified).toEqual([key.algorithm]);
   });
 
-  test('a known key under another algorithm is false and costs one verification', async () => {
+  test('returns false for a key with a different algorithm after one verification', async () => {
     const { jws } = signed('P-384');
-    const { verify, verified } = counting();
+    const { verify, verified } = createRecordingVerifier();
     await expect(isSignedBy(jws, signed('P-256').key, verify)).resolves.toBe(false);
     expect(verified).toEqual(['ES384']);
   });

@@ -1,4 +1,7 @@
-/** A registered reader, a listener's facts and proofs that differ from a good one in what a test says. @module */
+/**
+ * Provides a registered person and valid requests and proofs, which a test can change one detail at a time.
+ * @module
+ */
 import {
   createKeyset,
   createProof,
@@ -22,7 +25,7 @@ export const origin = 'https://letterlock.example.com';
 export const exporter = hash43('exporter of this connection');
 export const body = '{"cid":"AAAAAAAAAAAAAAAAAAAAAA"}';
 
-/** A person with a keyset. */
+/** A person's signing key and keyset. */
 export interface Person {
   readonly key: SigningKey;
   readonly keyset: Keyset;
@@ -36,7 +39,7 @@ export function makePerson(kind: SigningKeyKind = 'P-256'): Person {
   return { key, keyset, known: { id: keyset.id, verifyingKey: keyset.sig, keyset, isAdmin: false } };
 }
 
-/** An admin with a single key. */
+/** Creates an admin, who has a single key. */
 export function makeAdmin(): { readonly key: SigningKey; readonly known: KnownKey } {
   const key = generateSigningKey();
   return { key, known: { id: key.thumbprint, verifyingKey: publicOf(key), keyset: undefined, isAdmin: true } };
@@ -45,7 +48,7 @@ export function makeAdmin(): { readonly key: SigningKey; readonly known: KnownKe
 export class FakeDirectory implements Directory {
   readonly keys: Map<string, KnownKey>;
   readonly revoked: Set<string> = new Set();
-  /** Ids that were asked for. */
+  /** The ids that were looked up. */
   readonly asked: string[] = [];
 
   constructor(...known: readonly KnownKey[]) {
@@ -62,7 +65,7 @@ export class FakeDirectory implements Directory {
   }
 }
 
-/** One listener and one registered person; every request to it is good unless a test changes it. */
+/** One listener and one registered person. Every request is valid unless a test changes it. */
 export class ProofFixture {
   readonly person: Person;
   readonly clock: FixedClock = new FixedClock();
@@ -91,7 +94,7 @@ export class ProofFixture {
     };
   }
 
-  /** A proof of the request that `receive` makes. */
+  /** Creates a proof for the request that `receive` returns. */
   proof(change: Partial<Parameters<typeof createProof>[0]> = {}): string {
     return createProof({
       key: this.person.key,
@@ -127,7 +130,7 @@ export class ProofFixture {
   }
 }
 
-/** A caller that was proven before the test begins. */
+/** Creates an authenticated request without verifying a proof. */
 export function provenCaller<T>(change: Partial<Caller>, request: T): Proven<T> {
   return prove(
     {

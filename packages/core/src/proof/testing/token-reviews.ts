@@ -1,4 +1,7 @@
-/** Statuses of TokenReviews in the form in which an API server gives them, and a fake that knows tokens by their text. @module */
+/**
+ * Provides TokenReview statuses in the API server's format, and a fake reviewer.
+ * @module
+ */
 import { ProblemError } from '@letterlock/protocol';
 import type { TokenFacts, TokenReviewer } from '../token-review.ts';
 
@@ -10,7 +13,7 @@ export const reviewedPod: TokenFacts & { readonly nodeUid: string } = {
   nodeUid: '9f0f5b4e-8b0a-4c5d-a8ff-2b3f0c1d2e3f',
 };
 
-/** The status of a genuine token. */
+/** Builds the status for a valid token. */
 export function reviewStatus(facts: TokenFacts, audience: string) {
   const { namespace, serviceAccount, podName, podUid, nodeUid } = facts;
   return {
@@ -31,13 +34,13 @@ export function reviewStatus(facts: TokenFacts, audience: string) {
   };
 }
 
-/** The status of a token that is not for the audience asked for, that has ended, or that is no token at all. */
+/** The status for a token that is malformed, expired or meant for another audience. */
 export const refusedStatus = { user: {}, error: 'invalid bearer token' } as const;
 
-/** Knows tokens by their text, each for one audience, as the API server does. */
+/** A fake API server that recognises the tokens in `tokens`, each for a single audience. */
 export class FakeTokenReviewer implements TokenReviewer {
   readonly tokens = new Map<string, { readonly facts: TokenFacts; readonly audience: string }>();
-  /** How often it was asked. */
+  /** The number of reviews that were requested. */
   asked = 0;
   isAway = false;
 
