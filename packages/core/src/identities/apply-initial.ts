@@ -1,6 +1,6 @@
 /**
- * Identities and grants of the configuration, applied once at initialisation: a mark in the store stands until all are there. Without the mark nothing is
- * applied: what admins changed since counts.
+ * Applies the identities and grants from the configuration, once, at initialisation. A marker stays in the store until
+ * all of them are applied. Without the marker nothing is applied, so later changes by admins are not undone.
  * @module
  */
 import { integer, object, type Grant } from '@letterlock/protocol';
@@ -9,7 +9,7 @@ import type { GrantRegistry } from './grant-registry.ts';
 import type { IdentityRegistry } from './identity-registry.ts';
 
 export interface InitialState {
-  /** Keyset JWSs. */
+  /** The identities' keysets, each as a JWS. */
   readonly identities: readonly string[];
   readonly grants: readonly Grant[];
 }
@@ -17,24 +17,28 @@ export interface InitialState {
 const markPath = 'sys/initial';
 const markReader = object({ v: integer(1, 1) });
 
-/** For the transaction that stores the installation: identities and grants are still to come. Under the barrier, so that nobody else can ask for them. */
+/**
+ * Builds the operation that stores the marker, for the transaction that creates the installation. The marker is
+ * encrypted, so that write access to the store is not enough to have the configuration applied again.
+ */
 export function markInitial(barrier: Barrier): Operation {
   return putRecord(barrier, markPath, { v: 1 });
 }
 
 /**
- * Applies the initial state if the mark is there, then takes the mark away; after a crash the next call goes on.
- * Each step is audited with factor `configuration`.
- * @returns whether there was anything to do. @throws 'bad_encoding', 'bad_key', 'bad_proof', 'conflict', 'unavailable'
+ * Applies the initial state if the marker exists, and then deletes the marker. After a crash, the next call resumes.
+ * Each step is audited with the factor `configuration`.
+ * @returns Whether the marker existed.
+ * @throws 'bad_encoding', 'bad_key', 'bad_proof', 'conflict' or 'unavailable'.
  */
 export async function applyInitial(
   initial: InitialState,
-  o: SealedStore & { readonly identities: IdentityRegistry; readonly grants: GrantRegistry },
+  registries: SealedStore & { readonly identities: IdentityRegistry; readonly grants: GrantRegistry },
 ): Promise<boolean> {
-  const { value, unchanged } = await readRecord(o.store, o.barrier, markPath, markReader);
+  const { value, unchanged } = await readRecord(registries.store, registries.barrier, markPath, markReader);
   if (value === undefined) return false;
-  for (const jws of initial.identities) await o.identities.applyConfigured(jws);
-  for (const grant of initial.grants) await o.grants.applyConfigured(grant);
-  await o.store.transact({ compare: [unchanged], then: [{ do: 'delete', key: unchanged.key }] });
+  for (const jws of initial.identities) await registries.identities.applyConfigured(jws);
+  for (const grant of initial.grants) await registries.grants.applyConfigured(grant);
+  await registries.store.transact({ compare: [unchanged], then: [{ do: 'delete', key: unchanged.key }] });
   return true;
 }

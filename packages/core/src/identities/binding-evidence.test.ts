@@ -9,7 +9,7 @@ import { RegistryFixture } from './testing/registry-fixture.ts';
 const { keyset } = makePerson();
 const evidence = { t: 'binding', ns: 'shop', name: 'orders-db' } as const;
 
-describe('registration by a binding', () => {
+describe('registration with a binding as evidence', () => {
   let fixture: RegistryFixture;
   const list = (change: Partial<IdentityWriter> = {}): void =>
     fixture.bindings.put(
@@ -27,7 +27,7 @@ describe('registration by a binding', () => {
     fixture = new RegistryFixture();
   });
 
-  test('is for a key that the live binding lists', async () => {
+  test('accepts a key that the binding lists', async () => {
     list();
     await expect(register()).resolves.toMatchObject({ created: true, id: keyset.id });
   });
@@ -35,21 +35,21 @@ describe('registration by a binding', () => {
   const now = new RegistryFixture().clock.nowSeconds();
   test.each([
     { name: 'that lists another key', listed: { thumbprint: hash43('x') } },
-    { name: 'that lists it until now', listed: { notAfter: now } },
-    { name: 'of another name', listed: {}, change: { name: 'other' } },
-    { name: 'of another namespace', listed: {}, change: { ns: 'bank' } },
-  ])('is refused by a binding $name', async ({ listed, change = {} }) => {
+    { name: 'whose entry for the key has expired', listed: { notAfter: now } },
+    { name: 'with another name', listed: {}, change: { name: 'other' } },
+    { name: 'in another namespace', listed: {}, change: { ns: 'bank' } },
+  ])('rejects a binding $name', async ({ listed, change = {} }) => {
     list(listed);
     await expect(register(change)).rejects.toMatchObject({ code: 'denied', reason: 'evidence_binding' });
   });
 
-  test('is refused while the watch is down', async () => {
+  test('rejects the registration while the binding watch is down', async () => {
     list();
     fixture.bindings.isStale = true;
     await expect(register()).rejects.toMatchObject({ code: 'denied', reason: 'evidence_binding' });
   });
 
-  test('does not bring back what an admin has revoked', async () => {
+  test('does not restore an identity that an admin revoked', async () => {
     list();
     await register();
     const { once } = fixture.sign('identity.revoke', { id: keyset.id });

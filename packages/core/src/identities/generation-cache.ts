@@ -1,15 +1,15 @@
 /**
- * A bounded cache in two generations: one lookup for what is in use, and what is not used is dropped in bulk. An answer that was read before an invalidation is
- * not kept.
+ * Implements a bounded cache with two generations. An entry in active use costs one lookup, and unused entries are
+ * dropped in bulk. A value that was read before an invalidation is not cached.
  * @module
  */
 
-/** Keeps at most twice `entriesPerGeneration` answers. */
+/** A cache of at most twice `entriesPerGeneration` entries. */
 export class GenerationCache<V extends object> {
   readonly #entriesPerGeneration: number;
   #young = new Map<string, V>();
   #old = new Map<string, V>();
-  /** Grows with each invalidation: an answer read before it is not kept. */
+  /** Counts invalidations, so that `load` can detect one that happened during its read. */
   #epoch = 0;
 
   constructor(entriesPerGeneration: number) {
@@ -20,21 +20,21 @@ export class GenerationCache<V extends object> {
     const young = this.#young.get(key);
     if (young !== undefined) return young;
     const old = this.#old.get(key);
-    if (old !== undefined) this.#keep(key, old);
+    if (old !== undefined) this.#insert(key, old);
     return old;
   }
 
-  /** The kept answer, or that of `read`, which is kept unless something was invalidated while it was read. */
+  /** Returns the cached value, or calls `read` and caches its result unless an invalidation happened meanwhile. */
   async load(key: string, read: () => Promise<V | undefined>): Promise<V | undefined> {
-    const kept = this.get(key);
-    if (kept !== undefined) return kept;
+    const cached = this.get(key);
+    if (cached !== undefined) return cached;
     const epoch = this.#epoch;
     const value = await read();
-    if (value !== undefined && epoch === this.#epoch) this.#keep(key, value);
+    if (value !== undefined && epoch === this.#epoch) this.#insert(key, value);
     return value;
   }
 
-  /** Forgets one answer, or all. */
+  /** Removes one entry, or all entries if no key is given. */
   invalidate(key?: string): void {
     this.#epoch += 1;
     if (key === undefined) {
@@ -46,7 +46,7 @@ export class GenerationCache<V extends object> {
     this.#old.delete(key);
   }
 
-  #keep(key: string, value: V): void {
+  #insert(key: string, value: V): void {
     if (this.#young.size >= this.#entriesPerGeneration) {
       this.#old = this.#young;
       this.#young = new Map();

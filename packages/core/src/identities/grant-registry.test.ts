@@ -23,7 +23,7 @@ describe('GrantRegistry', () => {
   };
   const list = () => fixture.grants.list(fixture.asAdmin({ act: 'grant.list' }, 'proof'));
 
-  test('nobody has a grant to begin with', async () => {
+  test('starts without grants', async () => {
     expect(await fixture.grants.of(who)).toEqual([]);
     expect(await list()).toEqual([]);
   });
@@ -31,8 +31,8 @@ describe('GrantRegistry', () => {
   test.each([
     { name: 'an identity', given: grant },
     { name: 'a workload', given: { ...grant, who: workload } },
-    { name: 'somebody, with an end', given: { ...grant, until: 1_800_000_000 } },
-  ])('gives a grant to $name, seen at once and audited', async ({ given }) => {
+    { name: 'an identity, with an expiry', given: { ...grant, until: 1_800_000_000 } },
+  ])('adds a grant for $name, applies it immediately and audits it', async ({ given }) => {
     await fixture.grants.of(given.who);
     await put(given);
     expect(await fixture.grants.of(given.who)).toEqual([given]);
@@ -74,7 +74,7 @@ describe('GrantRegistry', () => {
     expect(await fixture.grants.of(who)).toEqual([{ ...grant, verbs: ['read'] }]);
   });
 
-  test('keeps grants on other paths and of other grantees apart', async () => {
+  test('does not affect grants for other paths or grantees', async () => {
     await put(grant);
     await put({ ...grant, path: 'team-a' });
     await put({ ...grant, who: workload });
@@ -83,7 +83,7 @@ describe('GrantRegistry', () => {
     expect(await fixture.grants.of(hash43('another'))).toEqual([]);
   });
 
-  test('takes one grant away, and nothing else', async () => {
+  test('deletes only the named grant', async () => {
     await put(grant);
     await put({ ...grant, path: 'team-a' });
     await fixture.grants.of(who);
@@ -92,13 +92,13 @@ describe('GrantRegistry', () => {
     expect((await fixture.audited()).at(-1)).toBe(`grant.delete admin grant/${who} ok`);
   });
 
-  test('taking away what is not there is recorded and changes nothing', async () => {
+  test('audits the deletion of a missing grant and changes nothing', async () => {
     await remove(who, 'team-a');
     expect(await fixture.grants.of(who)).toEqual([]);
     expect(await fixture.audited()).toEqual([`grant.delete admin grant/${who} ok`]);
   });
 
-  test('applies an operation once: a replay does not bring a grant back', async () => {
+  test('does not restore a deleted grant when its operation is replayed', async () => {
     const { once } = fixture.sign('grant.put', grant);
     const permitted = fixture.asAdmin({ act: 'grant.put', who, path: grant.path });
     await fixture.grants.put(permitted, grant, once);
@@ -109,14 +109,14 @@ describe('GrantRegistry', () => {
     expect(await fixture.grants.of(who)).toEqual([]);
   });
 
-  test('the same operation at two replicas at once is applied once', async () => {
+  test('applies an operation once when it is sent concurrently', async () => {
     const { once } = fixture.sign('grant.put', grant);
     const permitted = fixture.asAdmin({ act: 'grant.put', who, path: grant.path });
     const outcomes = await Promise.allSettled([1, 2, 3].map(() => fixture.grants.put(permitted, grant, once)));
     expect(outcomes.filter(({ status }) => status === 'fulfilled')).toHaveLength(1);
   });
 
-  test('different operations at once are all applied', async () => {
+  test('applies all of several concurrent operations', async () => {
     await Promise.all(['a', 'b', 'c', 'd'].map((path) => put({ ...grant, path })));
     expect((await fixture.grants.of(who)).map(({ path }) => path)).toEqual(['a', 'b', 'c', 'd']);
   });
@@ -124,13 +124,13 @@ describe('GrantRegistry', () => {
   test.each([
     { name: 'grantee', change: { who: workload } },
     { name: 'path', change: { path: 'elsewhere' } },
-  ])('a permission for another $name is a mistake of the caller', async ({ change }) => {
+  ])('throws when the permission is for another $name', async ({ change }) => {
     const { once } = fixture.sign('grant.put', grant);
     const permitted = fixture.asAdmin({ act: 'grant.put', who, path: grant.path });
     await expect(fixture.grants.put(permitted, { ...grant, ...change }, once)).rejects.toThrow('another');
   });
 
-  test('a grantee has at most 256 grants', async () => {
+  test("rejects a grantee's 257th grant", async () => {
     for (let number = 0; number < 256; number += 1)
       await fixture.grants.applyConfigured({ ...grant, path: `p/${number}` });
     await expect(put({ ...grant, path: 'one/more' })).rejects.toEqual(
@@ -139,7 +139,7 @@ describe('GrantRegistry', () => {
     await expect(put({ ...grant, path: 'p/7' })).resolves.toBeUndefined();
   });
 
-  test('list() gives all grants by grantee and path, and is audited', async () => {
+  test('list() returns all grants sorted by grantee and path, and is audited', async () => {
     await put({ ...grant, who: workload });
     await put(grant);
     await put({ ...grant, path: 'team-a' });
@@ -154,7 +154,7 @@ describe('GrantRegistry', () => {
     expect(new Set((await list()).map((each) => each.who)).size).toBe(501);
   });
 
-  test('reads no store for a grantee that was asked for before, with grants or without', async () => {
+  test("caches a grantee's grants, even if there are none", async () => {
     await put(grant);
     await fixture.grants.of(who);
     await fixture.grants.of(workload);
@@ -164,7 +164,7 @@ describe('GrantRegistry', () => {
     expect(fixture.store.calls).toBe(calls);
   });
 
-  test('sees what another replica wrote when it is told to look again', async () => {
+  test("sees another replica's change after an invalidation", async () => {
     await fixture.grants.of(who);
     await new GrantRegistry(fixture).applyConfigured(grant);
     expect(await fixture.grants.of(who)).toEqual([]);
@@ -172,7 +172,7 @@ describe('GrantRegistry', () => {
     expect(await fixture.grants.of(who)).toEqual([grant]);
   });
 
-  test('a record that was moved to another grantee is not believed', async () => {
+  test('rejects a record that was moved to another grantee', async () => {
     await put(grant);
     const to = `grant/${hash43('thief')}/0`;
     const from = `grant/${who}/0`;
@@ -184,11 +184,14 @@ describe('GrantRegistry', () => {
     );
   });
 
-  test.each(['answer_lost', 'lost', 'sent_twice'] as const)('%s: granted once and recorded once', async (fault) => {
-    let left = 1;
-    fixture.store.choose = ({ transaction }) => (transaction !== undefined && left-- > 0 ? fault : 'none');
-    await put(grant);
-    expect(await fixture.grants.of(who)).toEqual([grant]);
-    expect((await fixture.audited()).filter((line) => line.startsWith('grant.put'))).toHaveLength(1);
-  });
+  test.each(['answer_lost', 'lost', 'sent_twice'] as const)(
+    'applies and audits a grant once despite a store fault (%s)',
+    async (fault) => {
+      let left = 1;
+      fixture.store.choose = ({ transaction }) => (transaction !== undefined && left-- > 0 ? fault : 'none');
+      await put(grant);
+      expect(await fixture.grants.of(who)).toEqual([grant]);
+      expect((await fixture.audited()).filter((line) => line.startsWith('grant.put'))).toHaveLength(1);
+    },
+  );
 });

@@ -1,4 +1,7 @@
-/** The grants: who may do what below which path, kept by grantee, changed by admins' operations. @module */
+/**
+ * Stores grants, which say who may do what under which path. Admins change them with signed operations.
+ * @module
+ */
 import { integrity } from '@letterlock/crypto';
 import {
   array,
@@ -32,22 +35,27 @@ import {
 } from '../store/index.ts';
 import { GenerationCache } from './generation-cache.ts';
 
-/** Grants of one grantee: one record holds them all, and a decision reads them all. */
-const grantsLimit = 256;
-/** Grantees kept in each of the cache's two generations. */
+/**
+ * The maximum number of grants for one grantee. One record holds them all, and every policy decision reads them all.
+ */
+const maxGrantsPerGrantee = 256;
+/** The number of grantees in each of the cache's two generations. */
 const cachedGrantees = 10_000;
 /** How many grantees one page reads at most, because each costs a request to the store. */
 const granteesPerPage = 200;
 
-const recordReader = object({ grants: array(grantReader, grantsLimit), v: integer(1, 1), who: grantee });
-/** Whom there are grants for, which the keys of these hide. An entry is a hint where to look; the record that it points to is the truth. */
+const recordReader = object({ grants: array(grantReader, maxGrantsPerGrantee), v: integer(1, 1), who: grantee });
+/**
+ * An index of grantees, which is needed because the store keys of grant records hide their names. An entry is only a
+ * hint: the grant record is authoritative.
+ */
 const grantees = new RecordKind(
   'index/grant',
   object({ name: text(1024), v: integer(1, 1) }),
   ({ name }: { readonly name: string }) => encodeURIComponent(name),
 );
 
-/** Records `grant/<who>/0` of one installation. There is one grant for each grantee and path. */
+/** Manages an installation's grants, in records under `grant/<who>/0`. A grantee has at most one grant per path. */
 export class GrantRegistry {
   readonly #options: AuditedStore;
   readonly #ledger: OperationLedger;
@@ -58,28 +66,39 @@ export class GrantRegistry {
     this.#ledger = new OperationLedger(options);
   }
 
-  /** All grants of an identity or workload, also those that have ended. */
+  /** Returns all grants of an identity or workload, including expired ones. */
   async of(who: string): Promise<readonly Grant[]> {
     return (await this.#cache.load(who, async () => (await this.#read(who)).value?.grants ?? [])) ?? [];
   }
 
-  /** Gives a grant; one of the same grantee and path is replaced. @throws 'conflict' operation applied, too many grants */
+  /**
+   * Adds a grant, replacing any grant with the same grantee and path.
+   * @throws 'conflict' if the operation was already applied, or the grantee has too many grants.
+   */
   async put(permitted: Permitted<'grant.put'>, grant: Grant, once: OperationOnce): Promise<void> {
     const { caller, action } = permitted;
     if (action.who !== grant.who || action.path !== grant.path) {
-      throw new TypeError('Cannot put a grant: the permission is for another');
+      throw new TypeError('Cannot put a grant: the permission is for another grantee or path');
     }
-    await this.#change(grant.who, withGrant(grant), factsOfCaller(caller, 'grant.put', objectOf(grant.who)), once);
+    await this.#change(
+      grant.who,
+      withGrant(grant),
+      factsOfCaller(caller, 'grant.put', formatAuditObject(grant.who)),
+      once,
+    );
   }
 
-  /** Takes a grant away; where there is none, nothing changes but the audit. @throws 'conflict' operation applied */
+  /**
+   * Deletes a grant. If there is no such grant, the operation is still audited.
+   * @throws 'conflict' if the operation was already applied.
+   */
   async delete(permitted: Permitted<'grant.delete'>, once: OperationOnce): Promise<void> {
     const { who, path } = permitted.action;
-    const facts = factsOfCaller(permitted.caller, 'grant.delete', objectOf(who));
+    const facts = factsOfCaller(permitted.caller, 'grant.delete', formatAuditObject(who));
     await this.#change(who, (grants) => grants.filter((grant) => grant.path !== path), facts, once);
   }
 
-  /** All grants, by grantee and path, with an audit record. */
+  /** Returns all grants, sorted by grantee and path, and writes an audit record. */
   async list(permitted: Permitted<'grant.list'>): Promise<readonly Grant[]> {
     const { store, audit } = this.#options;
     await audit.record(store, factsOfCaller(permitted.caller, 'grant.list', 'grant'));
@@ -99,9 +118,10 @@ export class GrantRegistry {
     const { after, who, limit = limits.itemsPerPage } = request;
     await audit.record(
       store,
-      factsOfCaller(permitted.caller, 'grant.list', who === undefined ? 'grant' : objectOf(who)),
+      factsOfCaller(permitted.caller, 'grant.list', who === undefined ? 'grant' : formatAuditObject(who)),
     );
-    const { names, hasMore } = who === undefined ? await this.#granteesFrom(after) : { names: [who], hasMore: false };
+    const { names, hasMore } =
+      who === undefined ? await this.#listGranteesAfter(after) : { names: [who], hasMore: false };
     const items: Grant[] = [];
     for (const name of names) {
       const afterPath = name === after?.who ? (after.path ?? '') : '';
@@ -113,20 +133,28 @@ export class GrantRegistry {
     return { items, ...(hasMore ? { next: { who: names.at(-1)! } } : {}) };
   }
 
-  /** Gives a grant that stands in the configuration, unless there is one of that grantee and path; for initialisation only. */
+  /**
+   * Adds a grant from the configuration, unless one with the same grantee and path exists. Use it only at
+   * initialisation.
+   */
   async applyConfigured(grant: Grant): Promise<void> {
     const { value } = await this.#read(grant.who);
     if (value?.grants.some(({ path }) => path === grant.path) === true) return;
-    await this.#change(grant.who, withGrant(grant), factsOfConfiguration('grant.put', objectOf(grant.who)), undefined);
+    await this.#change(
+      grant.who,
+      withGrant(grant),
+      factsOfConfiguration('grant.put', formatAuditObject(grant.who)),
+      undefined,
+    );
   }
 
-  /** Forgets what was read before: one grantee, or all after another replica wrote. */
+  /** Drops the cached grants of one grantee, or of all grantees, after another replica has changed them. */
   invalidate(who?: string): void {
     this.#cache.invalidate(who);
   }
 
   /** Returns the next grantees. A cursor with a path is inside a grantee's grants, so that grantee comes first. */
-  async #granteesFrom(after: ListGrantsRequest['after']): Promise<{ names: readonly string[]; hasMore: boolean }> {
+  async #listGranteesAfter(after: ListGrantsRequest['after']): Promise<{ names: readonly string[]; hasMore: boolean }> {
     const { store, barrier } = this.#options;
     const { entries, hasMore } = await store.range({
       prefix: grantees.prefix(barrier),
@@ -154,10 +182,10 @@ export class GrantRegistry {
     await retrying(async () => {
       const { value, unchanged } = await this.#read(who);
       const grants = change(value?.grants ?? []);
-      if (grants.length > grantsLimit) {
+      if (grants.length > maxGrantsPerGrantee) {
         throw new ProblemError('conflict', {
           reason: 'grants_limit',
-          detail: `A grantee has at most ${grantsLimit} grants`,
+          detail: `A grantee can have at most ${maxGrantsPerGrantee} grants`,
           members: { limit: 'grants' },
         });
       }
@@ -176,11 +204,11 @@ export class GrantRegistry {
   }
 }
 
-function objectOf(who: string): string {
+function formatAuditObject(who: string): string {
   return `grant/${who}`;
 }
 
-/** One record for each grantee, number 0: the number leaves room for pages. */
+/** Returns the path of a grantee's record. The trailing 0 leaves room for splitting the record into pages later. */
 function recordPath(who: string): string {
   return `grant/${encodeURIComponent(who)}/0`;
 }

@@ -29,7 +29,7 @@ describe('IdentityRegistry', () => {
     fixture = new RegistryFixture();
     person = makePerson();
   });
-  /** A later keyset of the same person. */
+  /** Creates a later keyset for the same person. */
   const next = (change: { seq?: number; exp?: number; name?: string; enc?: Keyset['enc'] } = {}): Keyset =>
     verifyKeyset(
       createKeyset({
@@ -42,7 +42,7 @@ describe('IdentityRegistry', () => {
     );
 
   describe('register()', () => {
-    test('registers a new identity with evidence, which is then found', async () => {
+    test('registers a new identity with evidence, and then finds it', async () => {
       expect(await fixture.identities.find(person.keyset.id)).toBeUndefined();
       await expect(fixture.registerByOperation(person.keyset)).resolves.toEqual({
         created: true,
@@ -57,14 +57,14 @@ describe('IdentityRegistry', () => {
       expect(await fixture.audited()).toEqual([`identity.register proof id/${person.keyset.id} ok`]);
     });
 
-    test('takes the same keyset again without evidence and changes nothing', async () => {
+    test('accepts the same keyset again without evidence, and changes nothing', async () => {
       await fixture.registerByOperation(person.keyset);
       const { revision } = fixture.memory;
       await expect(fixture.register(person.keyset)).resolves.toEqual({ created: false, id: person.keyset.id, seq: 1 });
       expect(fixture.memory.revision).toBe(revision);
     });
 
-    test('knows the same keyset by what was signed, not by its signature', async () => {
+    test('recognises the same keyset by its content rather than its signature', async () => {
       const fields = { sig: person.key, enc: person.keyset.enc, seq: 1, iat: 1 };
       const [first, second] = [verifyKeyset(createKeyset(fields)), verifyKeyset(createKeyset(fields))];
       expect(first.jws).not.toBe(second.jws);
@@ -73,7 +73,7 @@ describe('IdentityRegistry', () => {
       expect((await fixture.identities.currentKeyset(first.id))?.jws).toBe(first.jws);
     });
 
-    test('rotates to a higher seq without evidence, and names the earlier key', async () => {
+    test('rotates to a keyset with a higher seq without evidence', async () => {
       await fixture.registerByOperation(person.keyset);
       await fixture.identities.find(person.keyset.id);
       const rotated = next({ name: 'alice' });
@@ -85,7 +85,7 @@ describe('IdentityRegistry', () => {
     test.each([
       { name: 'the same seq with another key', seq: 2 },
       { name: 'a lower seq', seq: 1 },
-    ])('refuses $name', async ({ seq }) => {
+    ])('rejects $name', async ({ seq }) => {
       await fixture.registerByOperation(person.keyset);
       const current = next();
       await fixture.register(current);
@@ -93,7 +93,7 @@ describe('IdentityRegistry', () => {
       expect((await fixture.identities.currentKeyset(current.id))?.jws).toBe(current.jws);
     });
 
-    test('refuses a keyset that has expired', async () => {
+    test('rejects an expired keyset', async () => {
       const keyset = next({ exp: fixture.clock.nowSeconds() });
       await expect(fixture.registerByOperation(keyset)).rejects.toEqual(refused('bad_key', 'keyset_expired'));
     });
@@ -103,7 +103,7 @@ describe('IdentityRegistry', () => {
       await expect(fixture.registerByOperation(keyset)).resolves.toMatchObject({ created: true });
     });
 
-    test("refuses an admin's key: no admin role can open or read", async () => {
+    test("rejects an admin's key, because admins must not open or read content", async () => {
       const keyset = verifyKeyset(
         createKeyset({ sig: fixture.admin.key, enc: publicOfOpening(generateOpeningKey()), seq: 1, iat: 1 }),
       );
@@ -114,7 +114,7 @@ describe('IdentityRegistry', () => {
       { name: 'the permission', permittedId: 'other', requested: 'own', given: 'own' },
       { name: 'the request', permittedId: 'own', requested: 'other', given: 'own' },
       { name: 'the keyset', permittedId: 'own', requested: 'own', given: 'other' },
-    ] as const)('is a mistake of the caller when $name is of another', async ({ permittedId, requested, given }) => {
+    ] as const)('throws when $name belongs to another identity', async ({ permittedId, requested, given }) => {
       const keysets = { own: person.keyset, other: makePerson().keyset };
       const { id } = keysets[permittedId];
       const proven = provenCaller({ id }, { keyset: keysets[requested].jws });
@@ -129,9 +129,9 @@ describe('IdentityRegistry', () => {
       });
 
       test.each([
-        { name: 'none', evidence: () => undefined, reason: 'evidence_missing' },
+        { name: 'a registration without evidence', evidence: () => undefined, reason: 'evidence_missing' },
         {
-          name: 'a binding that is not there',
+          name: 'a binding that does not exist',
           evidence: () => ({ t: 'binding', ns: 'a', name: 'b' }) as const,
           reason: 'evidence_binding',
         },
@@ -146,12 +146,12 @@ describe('IdentityRegistry', () => {
           reason: 'evidence_op',
         },
         {
-          name: 'an operation by nobody in particular',
+          name: 'an operation signed by an unknown key',
           evidence: () => sign('identity.put', { id: person.keyset.id }, { key: generateSigningKey() }),
           reason: 'evidence_op',
         },
         {
-          name: 'an operation by the person itself',
+          name: 'an operation signed by the registering key',
           evidence: () => sign('identity.put', { id: person.keyset.id }, { key: person.key }),
           reason: 'evidence_op',
         },
@@ -161,21 +161,21 @@ describe('IdentityRegistry', () => {
           reason: 'evidence_op',
         },
         {
-          name: 'an operation that has ended',
+          name: 'an expired operation',
           evidence: () => sign('identity.put', { id: person.keyset.id }, { exp: fixture.clock.nowSeconds() }),
           reason: 'evidence_op',
         },
         {
-          name: 'something that is no operation',
+          name: 'a JWS that is not an operation',
           evidence: () => ({ t: 'op', jws: person.keyset.jws }) as const,
           reason: 'evidence_op',
         },
         {
-          name: 'a chain while there are no authorities',
+          name: 'a certificate chain when no CA is configured',
           evidence: () => ({ t: 'x509', chain: [leaf] }) as const,
           reason: 'evidence_x509',
         },
-      ])('$name is not enough', async ({ evidence, reason }) => {
+      ])('rejects $name', async ({ evidence, reason }) => {
         await expect(fixture.register(person.keyset, evidence())).rejects.toEqual(refused('denied', reason));
         expect(await fixture.identities.find(person.keyset.id)).toBeUndefined();
       });
@@ -184,28 +184,28 @@ describe('IdentityRegistry', () => {
         const keyset = verifyKeyset(certifiedKeyset);
         const trusted = [new X509Certificate(decodeBase64url(authority))];
 
-        test('a chain to a configured authority registers the key of its leaf', async () => {
+        test("registers the leaf's key when the chain leads to a configured CA", async () => {
           fixture = new RegistryFixture(trusted);
           await expect(fixture.register(keyset, { t: 'x509', chain: [leaf] })).resolves.toMatchObject({
             created: true,
           });
         });
 
-        test('it does not register another key', async () => {
+        test("does not register a key other than the leaf's", async () => {
           fixture = new RegistryFixture(trusted);
           await expect(fixture.register(person.keyset, { t: 'x509', chain: [leaf] })).rejects.toEqual(
             refused('denied', 'evidence_x509'),
           );
         });
 
-        test('an authority of the same name with another key does not count', async () => {
+        test('rejects a chain when the configured CA has the same name but another key', async () => {
           fixture = new RegistryFixture([new X509Certificate(decodeBase64url(otherAuthority))]);
           await expect(fixture.register(keyset, { t: 'x509', chain: [leaf] })).rejects.toEqual(
             refused('denied', 'evidence_x509'),
           );
         });
 
-        test('it does not bring back what an admin revoked', async () => {
+        test('does not restore an identity that an admin revoked', async () => {
           fixture = new RegistryFixture(trusted);
           await fixture.register(keyset, { t: 'x509', chain: [leaf] });
           await fixture.revoke(keyset.id);
@@ -228,7 +228,7 @@ describe('IdentityRegistry', () => {
       ]);
     });
 
-    test('applies an operation once', async () => {
+    test('applies an operation only once', async () => {
       const { id } = person.keyset;
       const { once } = fixture.sign('identity.put', { id });
       const permitted = fixture.asAdmin({ act: 'identity.put', id });
@@ -236,7 +236,7 @@ describe('IdentityRegistry', () => {
       await expect(fixture.identities.allow(permitted, once)).rejects.toEqual(refused('conflict', 'operation_applied'));
     });
 
-    test('is applied once also where the record stays as it is', async () => {
+    test('applies an operation only once even if the record does not change', async () => {
       const { id } = person.keyset;
       await fixture.registerByOperation(person.keyset);
       const { once } = fixture.sign('identity.put', { id });
@@ -246,13 +246,13 @@ describe('IdentityRegistry', () => {
       expect((await fixture.audited()).filter((line) => line.startsWith('identity.put'))).toHaveLength(1);
     });
 
-    test('changes nothing for one that is active', async () => {
+    test('changes nothing for an active identity', async () => {
       await fixture.registerByOperation(person.keyset);
       await fixture.allow(person.keyset.id);
       expect(await fixture.identities.find(person.keyset.id)).toBeDefined();
     });
 
-    test.each(['identity.put', 'identity.revoke'] as const)('%s is refused for an admin', async (act) => {
+    test.each(['identity.put', 'identity.revoke'] as const)('rejects %s for an admin', async (act) => {
       const { id } = fixture.admin.known;
       const { once } = fixture.sign(act, { id });
       const change =
@@ -264,7 +264,7 @@ describe('IdentityRegistry', () => {
   });
 
   describe('revoke()', () => {
-    test('makes an identity unknown at once, and says why to the log', async () => {
+    test('hides the identity immediately, and reports it as revoked', async () => {
       const { id } = person.keyset;
       await fixture.registerByOperation(person.keyset);
       expect(await fixture.identities.find(id)).toBeDefined();
@@ -275,20 +275,20 @@ describe('IdentityRegistry', () => {
       expect((await fixture.audited()).at(-1)).toBe(`identity.revoke admin id/${id} ok`);
     });
 
-    test('an identity that was never there is not called revoked', async () => {
+    test('does not report an unknown identity as revoked', async () => {
       await fixture.identities.find(person.keyset.id);
       expect(fixture.identities.wasRevoked(person.keyset.id)).toBe(false);
     });
 
-    test('a revoked identity can neither register nor rotate', async () => {
+    test('prevents the identity from registering or rotating', async () => {
       await fixture.registerByOperation(person.keyset);
       await fixture.revoke(person.keyset.id);
       await expect(fixture.register(person.keyset)).rejects.toEqual(refused('denied', 'identity_revoked'));
       await expect(fixture.register(next())).rejects.toEqual(refused('denied', 'identity_revoked'));
     });
 
-    // One that was signed before, and not used, looks the same.
-    test('no operation brings it back', async () => {
+    // An unused operation that was signed before the revocation looks the same as a new one.
+    test('cannot be undone by an operation', async () => {
       const { id } = person.keyset;
       await fixture.registerByOperation(person.keyset);
       await fixture.revoke(id);
@@ -297,7 +297,7 @@ describe('IdentityRegistry', () => {
       expect(await fixture.identities.find(id)).toBeUndefined();
     });
 
-    test('an id that is only allowed can be revoked before it registers', async () => {
+    test('revokes an allowed id before it registers', async () => {
       await fixture.allow(person.keyset.id);
       await fixture.revoke(person.keyset.id);
       await expect(fixture.register(person.keyset)).rejects.toEqual(refused('denied', 'identity_revoked'));
@@ -305,13 +305,13 @@ describe('IdentityRegistry', () => {
   });
 
   describe('read()', () => {
-    test('gives the current keyset and is audited', async () => {
+    test('returns the current keyset and is audited', async () => {
       await fixture.registerByOperation(person.keyset);
       await expect(fixture.identities.read(reading(person.keyset.id))).resolves.toEqual({ keyset: person.keyset.jws });
       expect((await fixture.audited()).at(-1)).toBe(`identity.read proof id/${person.keyset.id} ok`);
     });
 
-    test('finds neither strangers, nor revoked identities, nor admins', async () => {
+    test('throws not_found for unknown ids, revoked identities and admins', async () => {
       await fixture.registerByOperation(person.keyset);
       await fixture.revoke(person.keyset.id);
       for (const id of [hash43('stranger'), person.keyset.id, fixture.admin.known.id]) {
@@ -325,7 +325,7 @@ describe('IdentityRegistry', () => {
   });
 
   describe('lookups', () => {
-    test('are synchronous and read no store once an identity is known', async () => {
+    test('are synchronous and skip the store once an identity is cached', async () => {
       await fixture.registerByOperation(person.keyset);
       const first = await fixture.identities.find(person.keyset.id);
       const { calls } = fixture.store;
@@ -334,11 +334,11 @@ describe('IdentityRegistry', () => {
       expect(fixture.store.calls).toBe(calls);
     });
 
-    test('an admin is found without a record', () => {
+    test('find an admin without a record', () => {
       expect(fixture.identities.find(fixture.admin.known.id)).toBe(fixture.admin.known);
     });
 
-    test('another replica sees a revocation when it is told to look again', async () => {
+    test('on another replica see a revocation after an invalidation', async () => {
       await fixture.registerByOperation(person.keyset);
       const other = fixture.otherIdentities();
       expect(await other.find(person.keyset.id)).toBeDefined();
@@ -347,7 +347,7 @@ describe('IdentityRegistry', () => {
       expect(await other.find(person.keyset.id)).toBeUndefined();
     });
 
-    test('an answer that was on its way during a revocation is not kept', async () => {
+    test('do not cache a result that was in flight during an invalidation', async () => {
       await fixture.registerByOperation(person.keyset);
       fixture.identities.invalidate();
       const looking = Promise.resolve(fixture.identities.find(person.keyset.id));
@@ -358,7 +358,7 @@ describe('IdentityRegistry', () => {
       expect(fixture.store.calls).toBeGreaterThan(calls);
     });
 
-    test('a record that was moved to another id is not believed', async () => {
+    test('reject a record that was moved to another id', async () => {
       const thief = makePerson();
       await fixture.registerByOperation(person.keyset);
       const [from, to] = [`id/${person.keyset.id}`, `id/${thief.keyset.id}`];
@@ -371,7 +371,7 @@ describe('IdentityRegistry', () => {
       );
     });
 
-    test('no name and no key can be read in the store', async () => {
+    test('leave no name or key readable in the store', async () => {
       await fixture.registerByOperation(next({ seq: 1, name: 'recognisable-name' }));
       const { entries } = await fixture.memory.range({ prefix: '', limit: 1000 });
       const bytes = entries.map(({ key, value }) => key + Buffer.from(value).toString('latin1')).join('\n');
@@ -381,7 +381,7 @@ describe('IdentityRegistry', () => {
     });
   });
 
-  describe('a store that fails', () => {
+  describe('store faults', () => {
     const transactions = (fault: 'answer_lost' | 'lost' | 'sent_twice') => {
       let left = 1;
       fixture.store.choose = ({ transaction }) => {
@@ -392,7 +392,7 @@ describe('IdentityRegistry', () => {
     };
 
     test.each(['answer_lost', 'lost', 'sent_twice'] as const)(
-      '%s: registered once and recorded once',
+      'registers and audits an identity once despite a store fault (%s)',
       async (fault) => {
         transactions(fault);
         await expect(fixture.registerByOperation(person.keyset)).resolves.toMatchObject({ created: true });
@@ -402,7 +402,7 @@ describe('IdentityRegistry', () => {
       },
     );
 
-    test('no answer at all is unavailable, and nothing is kept in the cache', async () => {
+    test('throws `unavailable` and invalidates the cache when every response is lost', async () => {
       await fixture.registerByOperation(person.keyset);
       await fixture.identities.find(person.keyset.id);
       fixture.store.choose = ({ transaction }) => (transaction === undefined ? 'none' : 'answer_lost');
@@ -410,7 +410,7 @@ describe('IdentityRegistry', () => {
       expect(await fixture.identities.find(person.keyset.id)).toBeUndefined();
     });
 
-    test('changes that always lose to others are given up', async () => {
+    test('gives up when every attempt loses to a concurrent change', async () => {
       const inner = new MemoryStore();
       const never = {
         range: inner.range.bind(inner),
@@ -424,7 +424,7 @@ describe('IdentityRegistry', () => {
     });
   });
 
-  test('two registrations at once make one identity', async () => {
+  test('creates one identity from two concurrent registrations', async () => {
     await fixture.allow(person.keyset.id);
     const results = await Promise.all([fixture.register(person.keyset), fixture.register(person.keyset)]);
     expect(results.filter(({ created }) => created)).toHaveLength(1);
@@ -437,7 +437,7 @@ describe('IdentityRegistry', () => {
       return applyInitial(initial, fixture);
     };
 
-    test('registers what the configuration names, audited as such', async () => {
+    test('applies the configured identities and grants, audited with the factor `configuration`', async () => {
       const grant = { who: person.keyset.id, verbs: ['wrap'], path: 'team-a' } as const;
       expect(await apply({ identities: [person.keyset.jws], grants: [grant] })).toBe(true);
       expect(await fixture.identities.find(person.keyset.id)).toBeDefined();
@@ -448,14 +448,14 @@ describe('IdentityRegistry', () => {
       ]);
     });
 
-    test('does not bring back what an admin revoked', async () => {
+    test('does not restore an identity that an admin revoked', async () => {
       await fixture.registerByOperation(person.keyset);
       await fixture.revoke(person.keyset.id);
       await apply({ identities: [person.keyset.jws], grants: [] });
       expect(await fixture.identities.find(person.keyset.id)).toBeUndefined();
     });
 
-    test('does nothing without the mark, which it takes away', async () => {
+    test('does nothing without the marker, and deletes the marker afterwards', async () => {
       const initial = { identities: [person.keyset.jws], grants: [] };
       expect(await applyInitial(initial, fixture)).toBe(false);
       expect(await fixture.identities.find(person.keyset.id)).toBeUndefined();
@@ -463,7 +463,7 @@ describe('IdentityRegistry', () => {
       expect(await applyInitial(initial, fixture)).toBe(false);
     });
 
-    test('takes no mark that somebody else wrote', async () => {
+    test('rejects a forged marker', async () => {
       const { key } = markInitial(fixture.barrier);
       const put = { do: 'put', key, value: new Uint8Array(40) } as const;
       await fixture.memory.transact({ compare: [], then: [put] });
@@ -472,14 +472,14 @@ describe('IdentityRegistry', () => {
       );
     });
 
-    test('does not change a grant that an admin gave meanwhile', async () => {
+    test('does not overwrite an existing grant', async () => {
       const grant = { who: person.keyset.id, verbs: ['wrap'], path: 'team-a' } as const;
       await fixture.grants.applyConfigured({ ...grant, verbs: ['read'] });
       await apply({ identities: [], grants: [grant] });
       expect(await fixture.grants.of(person.keyset.id)).toEqual([{ ...grant, verbs: ['read'] }]);
     });
 
-    test("refuses an admin's keyset and one that does not verify", async () => {
+    test("rejects an admin's keyset and a keyset with a bad signature", async () => {
       const keyset = createKeyset({
         sig: fixture.admin.key,
         enc: publicOfOpening(generateOpeningKey()),

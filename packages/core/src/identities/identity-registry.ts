@@ -1,6 +1,6 @@
 /**
- * The registered identities: looked up on every request, registered with evidence, rotated by their owner, revoked by admins. Each change is one transaction
- * with its audit record.
+ * Stores the registered identities, which are looked up on every request. An identity registers with evidence, rotates
+ * its own keyset, and can be revoked by an admin. Each change is one transaction with its audit record.
  * @module
  */
 import { verifyKeyset, type Keyset, integrity } from '@letterlock/crypto';
@@ -23,7 +23,7 @@ import {
   type Compare,
   type OperationOnce,
 } from '../store/index.ts';
-import { checkEvidence, type CertificateAuthorities, type GoodEvidence } from './evidence.ts';
+import { checkEvidence, type CertificateAuthorities, type VerifiedEvidence } from './evidence.ts';
 import { GenerationCache } from './generation-cache.ts';
 import {
   decideAllowance,
@@ -35,34 +35,36 @@ import {
   type IdentityState,
 } from './identity-state.ts';
 
-/** Identities kept in each of the cache's two generations: some 3 KiB each, so at most 60 MiB. */
+/**
+ * The number of identities in each of the cache's two generations. At about 3 KiB each, the cache uses up to 60 MiB.
+ */
 const cachedIdentities = 10_000;
 
 export interface IdentityRegistryOptions extends AuditedStore {
-  /** Instance id: operations that stand as evidence must name it. */
+  /** The instance id. An operation that is used as evidence must name it. */
   readonly inst: string;
   readonly admins: ReadonlyMap<string, KnownKey>;
-  /** For evidence by certificate; empty means that there is none. */
+  /** The CAs whose certificates are accepted as evidence. If the list is empty, no certificate is accepted. */
   readonly authorities: CertificateAuthorities;
-  /** For evidence by a binding; absent outside Kubernetes. */
+  /** The SecretBindings that can serve as evidence. They are absent outside Kubernetes. */
   readonly bindings?: LiveBindings | undefined;
 }
 
-type CachedStanding = { readonly known: KnownKey } | { readonly known: undefined };
-const revoked: CachedStanding = { known: undefined };
+type CachedIdentity = { readonly known: KnownKey } | { readonly known: undefined };
+const revoked: CachedIdentity = { known: undefined };
 
-/** Records `id/<id>` of one installation; admins are known without a record. */
+/** Manages an installation's identities, in records under `id/<id>`. Admins are known without a record. */
 export class IdentityRegistry implements Directory {
   readonly #options: IdentityRegistryOptions;
   readonly #ledger: OperationLedger;
-  readonly #cache = new GenerationCache<CachedStanding>(cachedIdentities);
+  readonly #cache = new GenerationCache<CachedIdentity>(cachedIdentities);
 
   constructor(options: IdentityRegistryOptions) {
     this.#options = options;
     this.#ledger = new OperationLedger(options);
   }
 
-  /** The key of an active identity or of an admin. Synchronous when it was used lately. */
+  /** Returns the key of an active identity or an admin. It returns synchronously if the identity is cached. */
   find(id: string): Promise<KnownKey | undefined> | KnownKey | undefined {
     const admin = this.#options.admins.get(id);
     if (admin !== undefined) return admin;
@@ -70,36 +72,45 @@ export class IdentityRegistry implements Directory {
     return cached === undefined ? this.#load(id) : cached.known;
   }
 
-  /** Whether the id is known to be revoked; as of the last `find`. */
+  /** Returns whether the last `find` showed that the identity is revoked. */
   wasRevoked(id: string): boolean {
     return this.#cache.get(id) === revoked;
   }
 
-  /** The keyset with the highest `seq` of an active identity; admins have none. */
+  /** Returns the latest keyset of an active identity. Admins have no keyset. */
   async currentKeyset(id: string): Promise<Keyset | undefined> {
     return (await this.find(id))?.keyset;
   }
 
-  /** Gives a keyset to a registered caller, with an audit record. @throws 'not_found' */
+  /**
+   * Returns an identity's keyset to a registered caller, and writes an audit record.
+   * @throws 'not_found'.
+   */
   async read(permitted: Permitted<'identity.read'>): Promise<{ readonly keyset: string }> {
     const keyset = await this.currentKeyset(permitted.action.id);
     if (keyset === undefined) throw new ProblemError('not_found', { reason: 'identity_unknown' });
     const { store, audit } = this.#options;
-    await audit.record(store, factsOfCaller(permitted.caller, 'identity.read', objectOf(keyset.id)));
+    await audit.record(store, factsOfCaller(permitted.caller, 'identity.read', formatIdentityPath(keyset.id)));
     return { keyset: keyset.jws };
   }
 
   /** Returns those of the ids that an admin has revoked, and writes one audit record for the request. */
   async revokedAmong(permitted: Permitted<'identity.read'>, ids: readonly string[]): Promise<readonly string[]> {
     const { store, audit } = this.#options;
-    await audit.record(store, factsOfCaller(permitted.caller, 'identity.read', objectOf(permitted.action.id)));
-    const standings = await Promise.all(ids.map((id) => this.#loadStanding(id)));
-    return ids.filter((_, index) => standings[index] === revoked);
+    await audit.record(
+      store,
+      factsOfCaller(permitted.caller, 'identity.read', formatIdentityPath(permitted.action.id)),
+    );
+    const identities = await Promise.all(ids.map((id) => this.#loadIdentity(id)));
+    return ids.filter((_, index) => identities[index] === revoked);
   }
 
   /**
-   * Registers a new identity with evidence, or a higher keyset of a known one; the same keyset again changes nothing.
-   * @throws 'denied' evidence or revocation, 'conflict' `seq` not higher, 'bad_key' expired. @source docs/protocol.md#3-identity
+   * Registers a new identity with evidence, or a newer keyset for a known identity. Repeating a registration changes
+   * nothing.
+   * @throws 'denied' for invalid evidence or a revoked identity, 'conflict' if `seq` is not higher than the stored one,
+   * and 'bad_key' for an expired keyset.
+   * @source docs/protocol.md#3-identity
    */
   async register(
     permitted: Permitted<'identity.register'>,
@@ -108,52 +119,68 @@ export class IdentityRegistry implements Directory {
   ): Promise<{ readonly created: boolean; readonly id: string; readonly seq: number }> {
     const { id } = keyset;
     if (permitted.action.id !== id || proven.request.keyset !== keyset.jws) {
-      throw new TypeError('Cannot register: the permission, the request and the keyset are not of one identity');
+      throw new TypeError(
+        'Cannot register: the permission, the request and the keyset must all belong to one identity',
+      );
     }
     const { caller } = permitted;
     const applied = await this.#change(id, async (state) => {
-      const asked = decideRegistration(state, keyset, undefined, this.#nowSeconds);
-      const evidence = asked.do === 'ask_evidence' ? await this.#checkEvidence(proven.request, id) : undefined;
+      const withoutEvidence = decideRegistration(state, keyset, undefined, this.#nowSeconds);
+      const evidence =
+        withoutEvidence.do === 'ask_evidence' ? await this.#checkEvidence(proven.request, id) : undefined;
       const decision = evidence && decideRegistration(state, keyset, evidence.kind, this.#nowSeconds);
-      return planOf(decision ?? asked, (act) => factsOfCaller(caller, act, objectOf(id)), evidence?.once);
+      return planChange(
+        decision ?? withoutEvidence,
+        (act) => factsOfCaller(caller, act, formatIdentityPath(id)),
+        evidence?.once,
+      );
     });
     return { created: applied?.facts.act === 'identity.register', id, seq: keyset.seq };
   }
 
-  /** Lets an id register without further evidence. @throws 'conflict' (reason operation_applied, identity_revoked) */
+  /**
+   * Allows an id to register without further evidence.
+   * @throws 'conflict' (reason `operation_applied` or `identity_revoked`).
+   */
   allow(permitted: Permitted<'identity.put'>, once: OperationOnce): Promise<void> {
     return this.#applyOperation(permitted, once, decideAllowance);
   }
 
-  /** Makes an id unknown everywhere, for ever. @throws 'conflict' (reason operation_applied) */
+  /**
+   * Revokes an identity permanently.
+   * @throws 'conflict' (reason `operation_applied`).
+   */
   revoke(permitted: Permitted<'identity.revoke'>, once: OperationOnce): Promise<void> {
     return this.#applyOperation(permitted, once, decideRevocation);
   }
 
-  /** Registers a keyset that stands in the configuration, unless an admin has revoked it since; for initialisation only. @throws as `register` */
+  /**
+   * Registers a keyset from the configuration, unless an admin has revoked it. Use it only at initialisation.
+   * @throws The errors of `register`.
+   */
   async applyConfigured(jws: string): Promise<void> {
     const keyset = verifyKeyset(jws);
     await this.#change(keyset.id, (state) =>
       state?.record.st === 'revoked'
         ? undefined
-        : planOf(
+        : planChange(
             decideRegistration(state, keyset, 'configuration', this.#nowSeconds),
-            (act) => factsOfConfiguration(act, objectOf(keyset.id)),
+            (act) => factsOfConfiguration(act, formatIdentityPath(keyset.id)),
             undefined,
           ),
     );
   }
 
-  /** Forgets what was read before: one id, or all after another replica wrote. */
+  /** Drops one cached identity, or all of them, after another replica has changed them. */
   invalidate(id?: string): void {
     this.#cache.invalidate(id);
   }
 
   async #load(id: string): Promise<KnownKey | undefined> {
-    return (await this.#loadStanding(id))?.known;
+    return (await this.#loadIdentity(id))?.known;
   }
 
-  async #loadStanding(id: string): Promise<CachedStanding | undefined> {
+  async #loadIdentity(id: string): Promise<CachedIdentity | undefined> {
     return this.#cache.load(id, async () => {
       const { state } = await this.#read(id);
       if (state?.record.st === 'revoked') return revoked;
@@ -165,7 +192,7 @@ export class IdentityRegistry implements Directory {
 
   async #read(id: string): Promise<{ readonly state: IdentityState | undefined; readonly unchanged: Compare }> {
     const { store, barrier } = this.#options;
-    const { value, unchanged } = await readRecord(store, barrier, objectOf(id), identityRecord);
+    const { value, unchanged } = await readRecord(store, barrier, formatIdentityPath(id), identityRecord);
     if (value === undefined) return { state: undefined, unchanged };
     const keyset = value.keyset === undefined ? undefined : verifyKeyset(value.keyset);
     if (value.id !== id || (keyset !== undefined && keyset.id !== id)) throw integrity();
@@ -177,19 +204,22 @@ export class IdentityRegistry implements Directory {
     once: OperationOnce,
     decide: typeof decideRevocation,
   ): Promise<void> {
-    const facts = factsOfCaller(caller, act, objectOf(id));
+    const facts = factsOfCaller(caller, act, formatIdentityPath(id));
     await this.#change(id, (state) => ({ record: decide(state, id, this.#nowSeconds), facts, once }));
   }
 
-  /** Reads, plans and commits until nothing came between; undefined when there was nothing to do. */
+  /**
+   * Reads an identity, plans a change and commits it, retrying after a concurrent change.
+   * @returns The plan that was applied, or undefined if there was nothing to do.
+   */
   async #change(
     id: string,
     plan: (state: IdentityState | undefined) => MaybePromise<Plan | undefined>,
   ): Promise<Plan | undefined> {
     const { store, barrier, audit } = this.#options;
-    // Admins change only by a rekey, and have no keyset: no admin role can open or read.
+    // Admins change only through a rekey, and have no keyset: being an admin never allows opening or reading content.
     if (this.#options.admins.has(id)) {
-      const detail = 'The key of an admin is no identity: to handle content, use another key';
+      const detail = 'An admin key cannot be used as an identity: use a different key to send, open or read secrets';
       throw new ProblemError('conflict', { reason: 'identity_is_admin', detail });
     }
     const last = await retrying(async () => {
@@ -197,7 +227,7 @@ export class IdentityRegistry implements Directory {
       const planned = await plan(state);
       if (planned === undefined) return { planned };
       const { record, facts, once } = planned;
-      const puts = record === undefined ? [] : [putRecord(barrier, objectOf(id), record)];
+      const puts = record === undefined ? [] : [putRecord(barrier, formatIdentityPath(id), record)];
       try {
         const change = { compare: [unchanged], then: puts };
         const claimed = once === undefined ? change : this.#ledger.claim(once, change);
@@ -211,7 +241,7 @@ export class IdentityRegistry implements Directory {
     return last.planned;
   }
 
-  #checkEvidence({ evidence }: RegisterRequest, id: string): Promise<GoodEvidence> {
+  #checkEvidence({ evidence }: RegisterRequest, id: string): Promise<VerifiedEvidence> {
     const { admins, inst, clock, authorities, bindings } = this.#options;
     const keys = new Map([...admins].map(([adminId, { verifyingKey }]) => [adminId, verifyingKey]));
     return checkEvidence(evidence, { id, admins: keys, inst, clock, authorities, bindings });
@@ -222,7 +252,7 @@ export class IdentityRegistry implements Directory {
   }
 }
 
-/** What one change writes: nothing but the audit record and the operation when the record is already as wanted. */
+/** A planned change. If `record` is undefined, only the audit record and the operation's ledger entry are written. */
 interface Plan {
   readonly record: IdentityRecord | undefined;
   readonly facts: AuditFacts;
@@ -230,11 +260,11 @@ interface Plan {
 }
 type MaybePromise<T> = Promise<T> | T;
 
-function objectOf(id: string): string {
+function formatIdentityPath(id: string): string {
   return `id/${id}`;
 }
 
-function planOf(
+function planChange(
   decision: IdentityDecision,
   factsOfAct: (act: AuditFacts['act']) => AuditFacts,
   once: OperationOnce | undefined,

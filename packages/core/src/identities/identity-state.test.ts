@@ -14,7 +14,7 @@ const first = publicOfOpening(generateOpeningKey());
 const second = publicOfOpening(generateOpeningKey());
 const keysetOf = (seq: number, enc: Keyset['enc']) => verifyKeyset(createKeyset({ sig, enc, seq, iat: 1 }));
 
-/** The state after a registration that must be accepted. */
+/** Returns the state after a registration that is expected to succeed. */
 function after(state: IdentityState | undefined, keyset: Keyset): IdentityState {
   const decision = decideRegistration(state, keyset, 'op', 1);
   if (decision.do !== 'put') throw new Error(`Expected a put, got ${decision.do}`);
@@ -22,19 +22,19 @@ function after(state: IdentityState | undefined, keyset: Keyset): IdentityState 
 }
 
 describe('decideRegistration()', () => {
-  test('remembers the encryption keys before the current one, with their seq', () => {
+  test('retains the earlier encryption keys with their seq', () => {
     const registered = after(undefined, keysetOf(1, first));
     expect(registered.record.earlier).toEqual([]);
     const rotated = after(registered, keysetOf(4, second));
     expect(rotated.record.earlier).toEqual([{ kid: first.thumbprint, seq: 1 }]);
   });
 
-  test('a new keyset with the same encryption key adds none', () => {
+  test('adds no earlier key when the encryption key is unchanged', () => {
     const state = after(after(undefined, keysetOf(1, first)), keysetOf(2, first));
     expect(state.record.earlier).toEqual([]);
   });
 
-  test('remembers the latest 64, so that the record stays readable', () => {
+  test('retains only the latest 64 keys, so that the record stays valid', () => {
     let state = after(undefined, keysetOf(1, first));
     for (let seq = 2; seq <= 70; seq += 1) state = after(state, keysetOf(seq, seq % 2 === 0 ? second : first));
     expect(state.record.earlier).toHaveLength(64);

@@ -1,4 +1,8 @@
-/** The life of one identity as a pure function: none → allowed → active → revoked, which is final. @mutated @module */
+/**
+ * Decides an identity's state transitions as pure functions: none → allowed → active → revoked, which is final.
+ * @module
+ * @mutated
+ */
 import type { Keyset } from '@letterlock/crypto';
 import {
   array,
@@ -14,13 +18,13 @@ import {
   type ProblemCode,
 } from '@letterlock/protocol';
 
-/** Encryption keys kept by name after rotation; older ones are forgotten. */
-const earlierKeysLimit = 64;
+/** The number of earlier encryption keys whose ids are retained after rotation. */
+const maxEarlierKeys = 64;
 
-/** Record `id/<id>`. `keyset` is the one with the highest `seq`, also when the identity is revoked. */
+/** The record at `id/<id>`. Its `keyset` is the one with the highest `seq`, and is retained after a revocation. */
 export const identityRecord = object({
   at: seconds,
-  earlier: array(object({ kid: hash, seq: integer(1) }), earlierKeysLimit),
+  earlier: array(object({ kid: hash, seq: integer(1) }), maxEarlierKeys),
   id: hash,
   keyset: optional(jws(limits.keysetBytes)),
   st: oneOf('allowed', 'active', 'revoked'),
@@ -28,7 +32,7 @@ export const identityRecord = object({
 });
 export type IdentityRecord = ReturnType<typeof identityRecord>;
 
-/** What an id that is new rests on. */
+/** The kinds of evidence with which a new identity can register. */
 export type AcceptedEvidence = 'op' | 'x509' | 'binding' | 'configuration';
 
 export type IdentityDecision =
@@ -37,13 +41,16 @@ export type IdentityDecision =
   | { readonly do: 'ask_evidence' }
   | { readonly do: 'refuse'; readonly code: ProblemCode; readonly reason: string; readonly detail?: string };
 
-/** What is stored of an identity: its record, and the keyset in it, read. */
+/** An identity's stored record, together with its parsed keyset. */
 export interface IdentityState {
   readonly record: IdentityRecord;
   readonly keyset: Keyset | undefined;
 }
 
-/** Decides a registration or rotation. @param evidence - once it was checked; undefined before. */
+/**
+ * Decides a registration or a keyset rotation.
+ * @param evidence - The kind of evidence that was verified, or undefined if none has been checked yet.
+ */
 export function decideRegistration(
   state: IdentityState | undefined,
   keyset: Keyset,
@@ -53,49 +60,52 @@ export function decideRegistration(
   if (keyset.exp !== undefined && keyset.exp <= nowSeconds) {
     return { do: 'refuse', code: 'bad_key', reason: 'keyset_expired', detail: 'The keyset has expired' };
   }
-  const standing = state?.record.st ?? 'none';
-  // Whatever the evidence: an admin's operation may be older than the revocation, and does not say so.
-  if (standing === 'revoked') return { do: 'refuse', code: 'denied', reason: 'identity_revoked' };
-  if (standing === 'none' && evidence === undefined) return { do: 'ask_evidence' };
+  const status = state?.record.st ?? 'none';
+  // No evidence overrides a revocation: an admin's operation does not show whether it was signed before or after it.
+  if (status === 'revoked') return { do: 'refuse', code: 'denied', reason: 'identity_revoked' };
+  if (status === 'none' && evidence === undefined) return { do: 'ask_evidence' };
   const current = state?.keyset;
-  const isSame = current !== undefined && signedPart(current) === signedPart(keyset);
+  const isSame = current !== undefined && stripSignature(current) === stripSignature(keyset);
   if (current !== undefined && !isSame && keyset.seq <= current.seq) {
     return {
       do: 'refuse',
       code: 'conflict',
       reason: 'keyset_seq',
-      detail: 'The keyset has no higher seq than the stored one',
+      detail: "The keyset's seq must be higher than that of the registered keyset",
     };
   }
-  if (standing === 'active' && isSame) return { do: 'nothing' };
+  if (status === 'active' && isSame) return { do: 'nothing' };
   return {
     do: 'put',
-    act: standing === 'active' ? 'identity.rotate' : 'identity.register',
+    act: status === 'active' ? 'identity.rotate' : 'identity.register',
     record: {
       v: 1,
       id: keyset.id,
       st: 'active',
       at: nowSeconds,
       keyset: keyset.jws,
-      earlier: earlierKeys(state, keyset),
+      earlier: listEarlierKeys(state, keyset),
     },
   };
 }
 
-/** An admin allows an id: a new one may register; nothing changes for one that is active. @throws 'conflict' when it was revoked */
+/**
+ * Decides an admin's request to allow an id to register. Nothing changes for an id that already has a record.
+ * @throws 'conflict' if the identity was revoked.
+ */
 export function decideAllowance(
   state: IdentityState | undefined,
   id: string,
   nowSeconds: number,
 ): IdentityRecord | undefined {
   if (state?.record.st === 'revoked') {
-    const detail = 'The identity was revoked, which is final';
+    const detail = 'The identity was revoked, and a revocation cannot be undone';
     throw new ProblemError('conflict', { reason: 'identity_revoked', detail });
   }
   return state === undefined ? { v: 1, id, earlier: [], st: 'allowed', at: nowSeconds } : undefined;
 }
 
-/** An admin revokes an id, known or not: what is not known can then not register by evidence made earlier. */
+/** Decides a revocation. An unknown id is recorded as revoked too, so that it cannot register with earlier evidence. */
 export function decideRevocation(
   state: IdentityState | undefined,
   id: string,
@@ -105,14 +115,14 @@ export function decideRevocation(
   return { ...(state?.record ?? { v: 1, id, earlier: [] }), st: 'revoked', at: nowSeconds };
 }
 
-/** What a keyset is known by: a signature made twice differs, and is never an identifier. */
-function signedPart({ jws: compact }: Keyset): string {
+/** Returns the signed part of a keyset, for comparison. Signing the same content twice gives different signatures. */
+function stripSignature({ jws: compact }: Keyset): string {
   return compact.slice(0, compact.lastIndexOf('.'));
 }
 
-function earlierKeys(state: IdentityState | undefined, keyset: Keyset): IdentityRecord['earlier'] {
+function listEarlierKeys(state: IdentityState | undefined, keyset: Keyset): IdentityRecord['earlier'] {
   const earlier = state?.record.earlier ?? [];
   const current = state?.keyset;
   if (current === undefined || current.enc.thumbprint === keyset.enc.thumbprint) return earlier;
-  return [...earlier, { kid: current.enc.thumbprint, seq: current.seq }].slice(-earlierKeysLimit);
+  return [...earlier, { kid: current.enc.thumbprint, seq: current.seq }].slice(-maxEarlierKeys);
 }

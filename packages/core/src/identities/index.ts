@@ -1,4 +1,7 @@
-/** Registered identities, grants, and the memory of applied operations. @module */
+/**
+ * Exports the registries of identities and grants, and their setup from the configuration.
+ * @module
+ */
 export * from './apply-initial.ts';
 export * from './grant-registry.ts';
 export * from './identity-registry.ts';

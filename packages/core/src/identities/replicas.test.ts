@@ -9,7 +9,7 @@ import { RegistryFixture } from './testing/registry-fixture.ts';
 
 const path = 'team-a/db';
 
-/** Another replica on the store of the fixture, where every change is made. */
+/** A second replica on the fixture's store. All changes are made through the fixture. */
 class OtherReplica {
   readonly store: FaultyStore;
   readonly audit: AuditTrail;
@@ -30,26 +30,26 @@ class OtherReplica {
     forgetChanged(await this.follower.look(), this);
   }
 
-  /** Whether an answer is still kept: reading it again would need the store. */
-  async keeps(...ids: readonly string[]): Promise<readonly boolean[]> {
-    const kept: boolean[] = [];
+  /** Returns whether each identity is cached, judging by whether its lookup reaches the store. */
+  async areCached(...ids: readonly string[]): Promise<readonly boolean[]> {
+    const cached: boolean[] = [];
     for (const id of ids) {
       const calls = this.store.calls;
       await this.identities.find(id);
-      kept.push(this.store.calls === calls);
+      cached.push(this.store.calls === calls);
     }
-    return kept;
+    return cached;
   }
 }
 
-async function world(): Promise<{ fixture: RegistryFixture; other: OtherReplica; alice: Keyset; bob: Keyset }> {
+async function setUp(): Promise<{ fixture: RegistryFixture; other: OtherReplica; alice: Keyset; bob: Keyset }> {
   const fixture = new RegistryFixture();
   const [alice, bob] = [makePerson().keyset, makePerson().keyset];
   await fixture.registerByOperation(alice);
   await fixture.registerByOperation(bob);
   const other = new OtherReplica(fixture);
   await other.look();
-  // Both are kept from here on.
+  // Load both identities into the cache.
   await other.identities.find(alice.id);
   await other.identities.find(bob.id);
   return { fixture, other, alice, bob };
@@ -72,24 +72,24 @@ async function deleteGrant(fixture: RegistryFixture, who: string): Promise<void>
   );
 }
 
-async function newsKeys(fixture: RegistryFixture): Promise<number> {
+async function countNews(fixture: RegistryFixture): Promise<number> {
   const prefix = `${fixture.barrier.keyOf(newsParent)}/`;
   return (await fixture.memory.range({ prefix, limit: 1000 })).entries.length;
 }
 
-describe('a replica that follows another one', () => {
-  test('forgets exactly the identity that was revoked elsewhere', async () => {
-    const { fixture, other, alice, bob } = await world();
+describe("a replica that follows another replica's news", () => {
+  test('invalidates only the identity that was revoked elsewhere', async () => {
+    const { fixture, other, alice, bob } = await setUp();
     await fixture.revoke(alice.id);
     expect(await other.identities.find(alice.id)).toBeDefined();
     await other.look();
-    expect(await other.keeps(bob.id)).toEqual([true]);
+    expect(await other.areCached(bob.id)).toEqual([true]);
     expect(await other.identities.find(alice.id)).toBeUndefined();
     expect(other.identities.wasRevoked(alice.id)).toBe(true);
   });
 
-  test('forgets exactly the grants that were changed elsewhere', async () => {
-    const { fixture, other, alice, bob } = await world();
+  test('invalidates only the grants that were changed elsewhere', async () => {
+    const { fixture, other, alice, bob } = await setUp();
     await putGrant(fixture, alice.id);
     await putGrant(fixture, bob.id);
     await other.look();
@@ -104,8 +104,8 @@ describe('a replica that follows another one', () => {
     expect(await other.grants.of(alice.id)).toEqual([]);
   });
 
-  test('is told each piece of news once, and its own never', async () => {
-    const { fixture, other, alice } = await world();
+  test('receives each news entry once, and never its own', async () => {
+    const { fixture, other, alice } = await setUp();
     await fixture.revoke(alice.id);
     expect(await other.follower.look()).toMatchObject({
       records: [{ act: 'identity.revoke', obj: `id/${alice.id}`, rep: fixture.audit.replica }],
@@ -117,9 +117,9 @@ describe('a replica that follows another one', () => {
     expect(await own.look()).toEqual({ records: [], mayHaveMissed: false });
   });
 
-  test('hears nothing of acts that change nothing for it, nor of refusals', async () => {
-    const { fixture, other, alice } = await world();
-    const before = await newsKeys(fixture);
+  test('receives no news of reads or refusals', async () => {
+    const { fixture, other, alice } = await setUp();
+    const before = await countNews(fixture);
     const facts = (act: AuditFacts['act'], outcome: AuditFacts['outcome']): AuditFacts => ({
       act,
       who: alice.id,
@@ -133,50 +133,50 @@ describe('a replica that follows another one', () => {
     });
     await fixture.audit.record(fixture.store, facts('identity.read', 'ok'));
     await fixture.audit.record(fixture.store, facts('identity.revoke', 'refused'));
-    expect(await newsKeys(fixture)).toBe(before);
+    expect(await countNews(fixture)).toBe(before);
     expect((await other.follower.look()).records).toEqual([]);
   });
 
-  test('takes news away when every replica has had the time to see it', async () => {
-    const { fixture, other } = await world();
-    expect(await newsKeys(fixture)).toBe(2);
+  test('deletes news once every replica has had time to see it', async () => {
+    const { fixture, other } = await setUp();
+    expect(await countNews(fixture)).toBe(2);
     for (let second = 0; second < 9; second += 1) {
       fixture.clock.advance(1);
       await other.look();
     }
-    expect(await newsKeys(fixture)).toBe(2);
+    expect(await countNews(fixture)).toBe(2);
     fixture.clock.advance(1);
     await other.look();
-    expect(await newsKeys(fixture)).toBe(0);
+    expect(await countNews(fixture)).toBe(0);
   });
 
-  test('forgets everything after a pause in which news may have come and gone', async () => {
-    const { fixture, other, alice, bob } = await world();
+  test('clears its caches after a pause long enough to miss news', async () => {
+    const { fixture, other, alice, bob } = await setUp();
     const third = new OtherReplica(fixture, 'CCCCCCCCCCC');
     await fixture.revoke(alice.id);
     for (let second = 0; second < 11; second += 1) {
       await third.look();
       fixture.clock.advance(1);
     }
-    expect(await newsKeys(fixture)).toBe(0);
+    expect(await countNews(fixture)).toBe(0);
     await other.look();
     expect(await other.identities.find(alice.id)).toBeUndefined();
-    expect(await other.keeps(bob.id)).toEqual([false]);
+    expect(await other.areCached(bob.id)).toEqual([false]);
   });
 
-  test('misses nothing in a pause that is not longer than five seconds', async () => {
-    const { fixture, other, bob } = await world();
+  test('retains its caches after a pause of up to five seconds', async () => {
+    const { fixture, other, bob } = await setUp();
     fixture.clock.advance(5);
     await other.look();
-    expect(await other.keeps(bob.id)).toEqual([true]);
+    expect(await other.areCached(bob.id)).toEqual([true]);
   });
 
   test.each([
-    { name: 'an act that it does not know', act: 'identity.rename', obj: 'id/x' },
-    { name: 'an object that it does not understand', act: 'grant.put', obj: 'grants' },
-    { name: 'an act named like a member of every object', act: 'constructor', obj: 'id/x' },
-  ])('forgets everything at $name', async ({ act, obj }) => {
-    const { fixture, other, alice, bob } = await world();
+    { name: 'an unknown act', act: 'identity.rename', obj: 'id/x' },
+    { name: 'an object name in an unknown format', act: 'grant.put', obj: 'grants' },
+    { name: 'an act named after a member of Object.prototype', act: 'constructor', obj: 'id/x' },
+  ])('clears its caches for $name', async ({ act, obj }) => {
+    const { fixture, other, alice, bob } = await setUp();
     const facts = { act, obj } as unknown as AuditFacts;
     const record = { who: 'x', factor: 'proof', listener: 'direct', cb: 'none', outcome: 'ok', reason: 'ok', req: 'r' };
     const prepared = fixture.audit.prepare({ ...record, ...facts });
@@ -185,23 +185,23 @@ describe('a replica that follows another one', () => {
     const bytes = barrier.open(`au/AAAAAAAAAAA/${prepared.seq}`, (prepared.put as { value: Uint8Array }).value);
     await memory.transact({ compare: [], then: [{ do: 'put', key, value: barrier.seal(newsParent, bytes) }] });
     await other.look();
-    expect(await other.keeps(alice.id, bob.id)).toEqual([false, false]);
+    expect(await other.areCached(alice.id, bob.id)).toEqual([false, false]);
   });
 
-  test('forgets everything at news that cannot be read', async () => {
-    const { fixture, other, alice, bob } = await world();
+  test('clears its caches for an unreadable news entry', async () => {
+    const { fixture, other, alice, bob } = await setUp();
     const { barrier, memory } = fixture;
     const key = barrier.keyOf(`${newsParent}/AAAAAAAAAAA/1000`);
     await memory.transact({ compare: [], then: [{ do: 'put', key, value: barrier.seal('other', new Uint8Array(4)) }] });
     await other.look();
-    expect(await other.keeps(alice.id, bob.id)).toEqual([false, false]);
-    // Once.
+    expect(await other.areCached(alice.id, bob.id)).toEqual([false, false]);
+    // The same entry does not clear them a second time.
     await other.look();
-    expect(await other.keeps(alice.id, bob.id)).toEqual([true, true]);
+    expect(await other.areCached(alice.id, bob.id)).toEqual([true, true]);
   });
 
-  test('reads page by page, and gives up beyond what one look may take', async () => {
-    const { fixture, other } = await world();
+  test('reads news page by page, and reports missed news beyond the limit of one poll', async () => {
+    const { fixture, other } = await setUp();
     const { barrier, memory, audit } = fixture;
     const facts = { act: 'grant.put', obj: 'grant/x', who: 'x' } as unknown as AuditFacts;
     const rest = { factor: 'admin', listener: 'direct', cb: 'none', outcome: 'ok', reason: 'ok', req: 'r' };
@@ -221,12 +221,12 @@ describe('a replica that follows another one', () => {
     expect(await other.follower.look()).toMatchObject({ mayHaveMissed: true });
   });
 
-  test('tells of a look that failed, and forgets everything then', async () => {
-    const { other, alice, bob } = await world();
+  test('throws when a poll fails, so that the caller can clear its caches', async () => {
+    const { other, alice, bob } = await setUp();
     other.store.choose = () => 'lost';
     await expect(other.look()).rejects.toMatchObject({ code: 'unavailable' });
     other.store.choose = () => 'none';
     forgetEverything(other);
-    expect(await other.keeps(alice.id, bob.id)).toEqual([false, false]);
+    expect(await other.areCached(alice.id, bob.id)).toEqual([false, false]);
   });
 });

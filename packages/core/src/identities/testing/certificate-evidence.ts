@@ -1,6 +1,9 @@
-/** A certificate chain as registration evidence, made once: the tests need no private key of it. @module */
+/**
+ * Provides a fixed certificate chain as registration evidence. The tests need none of its private keys.
+ * @module
+ */
 
-/** Authority that issued the leaf, base64url DER, valid 2020 to 2099. */
+/** The CA that issued the leaf, as base64url DER. It is valid from 2020 to 2099. */
 export const authority: string = [
   'MIIBSzCB8aADAgECAgEBMAoGCCqGSM49BAMCMBkxFzAVBgNVBAMMDlRlc3QgYXV0aG9yaXR5MCIYDzIwMjAwMTAxMDAwMDAwWhgPMjA5OTEyMz',
   'EyMzU5NTlaMBkxFzAVBgNVBAMMDlRlc3QgYXV0aG9yaXR5MFkwEwYHKoZIzj0CAQYIKoZIzj0DAQcDQgAEGLTfuGyTh6huF5Ft7aZNcPDRfoao',
@@ -9,7 +12,7 @@ export const authority: string = [
   'uD1dpVhTgB8qClCWtFROQmnVR54',
 ].join('');
 
-/** Authority of the same name with another key. */
+/** A CA with the same name but a different key. */
 export const otherAuthority: string = [
   'MIIBSzCB8aADAgECAgEBMAoGCCqGSM49BAMCMBkxFzAVBgNVBAMMDlRlc3QgYXV0aG9yaXR5MCIYDzIwMjAwMTAxMDAwMDAwWhgPMjA5OTEyMz',
   'EyMzU5NTlaMBkxFzAVBgNVBAMMDlRlc3QgYXV0aG9yaXR5MFkwEwYHKoZIzj0CAQYIKoZIzj0DAQcDQgAEODTB1ukxOM_qY04PZG2mNGsIIACW',
@@ -18,7 +21,7 @@ export const otherAuthority: string = [
   'sZMIX_X-y38HMNAiEA7Vl90gRf3eI3gF733CxzwMp9444IsLSPaptKcxYYhVI',
 ].join('');
 
-/** Certificate of the key that signed the keyset. */
+/** The certificate of the key that signed the keyset. */
 export const leaf: string = [
   'MIIBUTCB-KADAgECAgEBMAoGCCqGSM49BAMCMBkxFzAVBgNVBAMMDlRlc3QgYXV0aG9yaXR5MCIYDzIwMjAwMTAxMDAwMDAwWhgPMjA5OTEyMz',
   'EyMzU5NTlaMBQxEjAQBgNVBAMMCVRlc3QgbGVhZjBZMBMGByqGSM49AgEGCCqGSM49AwEHA0IABNuOcP3-NHC8CP-',
@@ -27,7 +30,7 @@ export const leaf: string = [
   '4hkXM12vY8bifkPozJJZo5N2fgBiwUbX4_JwLpAiEA4KBbPw938RzV8hCA8HyO1oLq4kfOzQY5jaYWz9DftM8',
 ].join('');
 
-/** Keyset by the key of the leaf; its private half was not kept. */
+/** A keyset signed by the leaf's key. The private key was discarded. */
 export const keyset: string = [
   'eyJhbGciOiJFUzI1NiIsInR5cCI6ImxldHRlcmxvY2sta2V5c2V0K2p3cyIsImtpZCI6IkRZNzE3eVdEQXROTE55dERObGNzMVBoWGNLQ0NlTE',
   '44dUtMMGNFRU40QmMifQ.eyJlbmMiOnsiY3J2IjoiUC0yNTYiLCJrdHkiOiJFQyIsIngiOiJGc0xOM2N5WThmdmxjellQU2ZrbDZSZTdRZWRNR',

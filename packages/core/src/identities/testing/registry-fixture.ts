@@ -1,4 +1,7 @@
-/** An installation with one admin and empty registries over the memory store, and people who may register. @module */
+/**
+ * Provides a test installation with one admin and empty registries on the memory store.
+ * @module
+ */
 import { randomIdentifier, signOperation, type Keyset, type SigningKey } from '@letterlock/crypto';
 import {
   canonicalize,
@@ -28,7 +31,7 @@ export class RegistryFixture {
   readonly clock: FixedClock = new FixedClock();
   readonly barrier: FakeBarrier = new FakeBarrier();
   readonly memory: MemoryStore = new MemoryStore();
-  /** What the registries use: fails when told to. */
+  /** The store that the registries use. Tests can inject faults into it. */
   readonly store: FaultyStore;
   readonly audit: AuditTrail;
   readonly identities: IdentityRegistry;
@@ -37,16 +40,16 @@ export class RegistryFixture {
 
   readonly bindings: FakeBindings = new FakeBindings();
 
-  constructor(authorities: CertificateAuthorities = [], o: { readonly store?: Store } = {}) {
+  constructor(authorities: CertificateAuthorities = [], options: { readonly store?: Store } = {}) {
     const { barrier, clock } = this;
-    this.store = new FaultyStore(o.store ?? this.memory);
+    this.store = new FaultyStore(options.store ?? this.memory);
     this.audit = new AuditTrail({ replica: 'AAAAAAAAAAA', barrier, clock });
     this.ledger = new OperationLedger(this);
     this.identities = this.otherIdentities(authorities);
     this.grants = new GrantRegistry(this);
   }
 
-  /** A registry of another replica over the same store. */
+  /** Creates another replica's identity registry on the same store. */
   otherIdentities(authorities: CertificateAuthorities = [], store: Store = this.store): IdentityRegistry {
     const { barrier, audit, clock, inst, admin } = this;
     const admins = new Map([[admin.known.id, admin.known]]);
@@ -54,7 +57,7 @@ export class RegistryFixture {
     return new IdentityRegistry({ store, barrier, audit, clock, inst, admins, authorities, bindings });
   }
 
-  /** An operation signed by the admin, and how it is remembered. */
+  /** Signs an operation as the admin, and returns it with its ledger entry. */
   sign<N extends Operation['op']>(
     op: N,
     args: Extract<Operation, { op: N }>['args'],
@@ -66,7 +69,7 @@ export class RegistryFixture {
     return { jws: signOperation(key, operation), once: { oh, exp, signers: [key.thumbprint] } };
   }
 
-  /** A permission of the admin for an operation. */
+  /** Returns the admin's permission for an action. */
   asAdmin<N extends ActionName>(action: ActionOf<N>, factor: 'admin' | 'proof' = 'admin'): Permitted<N> {
     const proven = provenCaller({ id: this.admin.known.id, isAdmin: true, factor, binding: 'none' }, undefined);
     return permit<N>(action, proven, { grants: [], nowSeconds: this.clock.nowSeconds() });
@@ -99,7 +102,7 @@ export class RegistryFixture {
     await this.identities.allow(this.asAdmin({ act: 'identity.put', id }), once);
   }
 
-  /** Audit records in order: act, factor, object and outcome. */
+  /** Returns the audit records in order, each as its act, factor, object and outcome. */
   async audited(): Promise<readonly string[]> {
     const lines: string[] = [];
     for (let seq = 1; seq <= this.audit.lastSeq; seq += 1) {
