@@ -1,4 +1,8 @@
-/** The record of the authorities and their keys, as plaintext of the barrier. Binary, as the keyring is: no key ever becomes text. @module */
+/**
+ * Encodes the record that holds the workload CAs and their private keys, before the barrier encrypts it. Like the
+ * keyring, it is binary, so that a key never becomes a string, which could not be erased.
+ * @module
+ */
 import { exportPrivateKey, importSigningKey, publicOf, SecretBytes } from '@letterlock/crypto';
 import {
   array,
@@ -15,16 +19,16 @@ import {
 import { readAuthority, type Authority, type TrustedAuthority } from './authority.ts';
 import type { RotationState } from './rotation.ts';
 
-/** Literal, since the seal's own records are; it tells nobody anything. */
+/** The path of the CA record. Like the seal's own records, it is not hidden, because the name reveals nothing. */
 export const authoritiesPath = 'sys/ca';
 
-/** The keys of those that sign no more are kept while they are trusted, and go when they retire. */
+/** The CAs and their rotation state. A CA's private key is stored while it is trusted, and dropped when it retires. */
 export type AuthorityState = RotationState<Authority | TrustedAuthority> & { readonly signing: Authority };
 
 const role = oneOf('signing', 'next', 'retiring', 'past');
 type Role = ReturnType<typeof role>;
-const maximumHeaderBytes = 16_384;
-/** Describes what follows it, part by part: certificate, then key. */
+const maxHeaderBytes = 16_384;
+/** The record's header. It gives the lengths of the parts that follow: a certificate and then a key for each CA. */
 const recordHeader = object({
   parts: array(
     object({
@@ -42,15 +46,15 @@ const recordHeader = object({
 
 interface Part {
   readonly role: Role;
-  /** When the part's state began; 0 where that does not matter. */
+  /** When the CA entered its role, or 0 for roles in which that does not matter. */
   readonly at: number;
   readonly authority: Authority | TrustedAuthority;
 }
 
-/** `u32 length ‖ JCS header ‖ certificates and keys`; the caller disposes of it. */
+/** Encodes the CAs as `u32 length ‖ JCS header ‖ certificates and keys`. The caller must dispose of the result. */
 export function encodeAuthorities(state: AuthorityState): SecretBytes {
   using stack = new DisposableStack();
-  const parts = partsOf(state).map(({ role: as, at, authority }) => {
+  const parts = listParts(state).map(({ role: as, at, authority }) => {
     const key = as !== 'past' && 'key' in authority ? stack.use(exportPrivateKey(authority.key)) : undefined;
     return { as, at, der: authority.der, key };
   });
@@ -65,30 +69,33 @@ export function encodeAuthorities(state: AuthorityState): SecretBytes {
   return SecretBytes.take(concatBytes([length, header, ...pieces]));
 }
 
-/** Reads an opened record; erasing the input is the caller's. @throws 'internal' with reason authorities_unreadable */
+/**
+ * Decodes the decrypted CA record. The caller must erase `plaintext` afterwards.
+ * @throws 'internal' (reason `authorities_unreadable`).
+ */
 export function decodeAuthorities(plaintext: Uint8Array, trustDomain: string): AuthorityState {
   try {
     const view = new DataView(plaintext.buffer, plaintext.byteOffset, plaintext.byteLength);
     const headerLength = view.getUint32(0);
-    if (headerLength > maximumHeaderBytes) throw new RangeError('header length');
+    if (headerLength > maxHeaderBytes) throw new RangeError("The CA record's header is too long");
     const header = recordHeader(parseCanonical(plaintext.subarray(4, 4 + headerLength)), '');
     let at = 4 + headerLength;
     const parts = header.parts.map((part): Part => {
-      // A copy: a Buffer's slice would be erased with the plaintext.
+      // Copy the bytes, because a view would be erased together with the plaintext.
       const der = new Uint8Array(plaintext.subarray(at, at + part.certificate));
       at += part.certificate;
-      const authority = withKey(readAuthority(der, trustDomain), plaintext.subarray(at, at + part.key));
+      const authority = attachKey(readAuthority(der, trustDomain), plaintext.subarray(at, at + part.key));
       at += part.key;
       return { role: part.role, at: part.at, authority };
     });
-    if (at !== plaintext.length) throw new RangeError('total length');
-    return stateOf(header.seq, parts);
+    if (at !== plaintext.length) throw new RangeError("The CA record's length does not match its header");
+    return assembleState(header.seq, parts);
   } catch (cause) {
     throw new ProblemError('internal', { reason: 'authorities_unreadable', cause });
   }
 }
 
-function partsOf({ signing, next, retiring, past }: AuthorityState): readonly Part[] {
+function listParts({ signing, next, retiring, past }: AuthorityState): readonly Part[] {
   return [
     { role: 'signing', at: 0, authority: signing },
     ...(next === undefined ? [] : [{ role: 'next' as const, at: next.publishedAt, authority: next.authority }]),
@@ -99,17 +106,19 @@ function partsOf({ signing, next, retiring, past }: AuthorityState): readonly Pa
   ];
 }
 
-function stateOf(seq: number, parts: readonly Part[]): AuthorityState {
-  const only = (as: Role): Part | undefined => {
+function assembleState(seq: number, parts: readonly Part[]): AuthorityState {
+  const findOnly = (as: Role): Part | undefined => {
     const found = parts.filter((part) => part.role === as);
-    if (found.length > 1) throw new RangeError(`authority part ${as}`);
+    if (found.length > 1) throw new RangeError(`The CA record has more than one CA with the role ${as}`);
     return found[0];
   };
-  const signing = only('signing')?.authority;
-  const next = only('next');
-  const retiring = only('retiring');
-  if (signing === undefined || !('key' in signing)) throw new RangeError('authority part signing');
-  if (next !== undefined && !('key' in next.authority)) throw new RangeError('authority part next');
+  const signing = findOnly('signing')?.authority;
+  const next = findOnly('next');
+  const retiring = findOnly('retiring');
+  if (signing === undefined || !('key' in signing))
+    throw new RangeError('The CA record has no signing CA with a private key');
+  if (next !== undefined && !('key' in next.authority))
+    throw new RangeError('The CA record has no private key for the next CA');
   return {
     seq,
     signing,
@@ -119,11 +128,15 @@ function stateOf(seq: number, parts: readonly Part[]): AuthorityState {
   };
 }
 
-/** @throws RangeError unless the key is that of the certificate. */
-function withKey(authority: TrustedAuthority, pkcs8: Uint8Array): Authority | TrustedAuthority {
+/**
+ * Adds the private key to a CA, if the record has one.
+ * @throws RangeError if the key does not match the certificate.
+ */
+function attachKey(authority: TrustedAuthority, pkcs8: Uint8Array): Authority | TrustedAuthority {
   if (pkcs8.length === 0) return authority;
   using secret = SecretBytes.copy(pkcs8);
   const key = importSigningKey(secret);
-  if (publicOf(key).thumbprint !== authority.read.key.thumbprint) throw new RangeError('authority key');
+  if (publicOf(key).thumbprint !== authority.read.key.thumbprint)
+    throw new RangeError('A private key in the CA record does not match its certificate');
   return { ...authority, key };
 }

@@ -8,14 +8,17 @@ import { Extension, KeyUsageFlags, SubjectKeyIdentifierExtension, X509Certificat
 
 const key = generateSigningKey();
 const { keyCertSign, cRLSign, digitalSignature } = KeyUsageFlags;
-const right = {
+const validExtensions = {
   basic: basic(true, 0),
   usage: usage(keyCertSign | cRLSign),
   names: names([{ type: 'url', value: `spiffe://${trustDomain}` }], false),
   identifier: await SubjectKeyIdentifierExtension.create(publicKeyInfo(publicOf(key))),
 };
 
-async function make(change: Partial<Record<keyof typeof right, Extension>>, signer: SigningKey = key) {
+async function createCertificate(
+  change: Partial<Record<keyof typeof validExtensions, Extension>>,
+  signer: SigningKey = key,
+) {
   return signCertificate({
     subject: 'CN=a',
     issuer: 'CN=a',
@@ -23,13 +26,13 @@ async function make(change: Partial<Record<keyof typeof right, Extension>>, sign
     signingKey: signer,
     notBefore: nowSeconds,
     notAfter: nowSeconds + 1,
-    extensions: Object.values({ ...right, ...change }),
+    extensions: Object.values({ ...validExtensions, ...change }),
   });
 }
 const refused = expect.objectContaining({ code: 'bad_key', reason: 'authority_profile' });
 
 describe('createAuthority()', () => {
-  test('makes a self-signed authority of 90 days, backdated by five minutes, for leaves alone', () => {
+  test('creates a self-signed CA for leaves only, valid for 90 days and backdated by five minutes', () => {
     expect(authority.notBefore).toBe(nowSeconds - 300);
     expect(authority.notAfter).toBe(nowSeconds + 90 * 86_400);
     const { certificate } = authority.read;
@@ -39,7 +42,7 @@ describe('createAuthority()', () => {
     expect(readFacts(authority.der)).toMatchObject({ pathLength: 0, keyUsage: keyCertSign | cRLSign });
   });
 
-  test('makes another key and another name each time', async () => {
+  test('uses a new key and a new name each time', async () => {
     const other = await createAuthority({ trustDomain, nowSeconds });
     expect(other.read.key.thumbprint).not.toBe(authority.read.key.thumbprint);
     expect(other.read.certificate.subject).not.toBe(authority.read.certificate.subject);
@@ -47,18 +50,18 @@ describe('createAuthority()', () => {
 });
 
 describe('readAuthority()', () => {
-  test('reads what createAuthority makes, and the right one of these tests', async () => {
+  test('accepts a CA from createAuthority and the unmodified test certificate', async () => {
     expect(readAuthority(authority.der, trustDomain).read.key.thumbprint).toBe(authority.key.thumbprint);
-    expect(readAuthority(await make({}), trustDomain).notAfter).toBe(nowSeconds + 1);
+    expect(readAuthority(await createCertificate({}), trustDomain).notAfter).toBe(nowSeconds + 1);
   });
 
   test.each([
     { name: 'cA=false', change: { basic: basic(false) } },
     { name: 'no path length', change: { basic: basic(true) } },
-    { name: 'a longer path', change: { basic: basic(true, 1) } },
+    { name: 'a path length of 1', change: { basic: basic(true, 1) } },
     { name: 'constraints that are not critical', change: { basic: basic(true, 0, false) } },
-    { name: 'a usage too many', change: { usage: usage(keyCertSign | cRLSign | digitalSignature) } },
-    { name: 'a usage too few', change: { usage: usage(keyCertSign) } },
+    { name: 'an extra key usage', change: { usage: usage(keyCertSign | cRLSign | digitalSignature) } },
+    { name: 'a missing key usage', change: { usage: usage(keyCertSign) } },
     {
       name: 'another trust domain',
       change: { names: names([{ type: 'url', value: 'spiffe://test.example' }], false) },
@@ -76,33 +79,33 @@ describe('readAuthority()', () => {
       },
     },
     {
-      name: 'a name of another kind',
+      name: 'a DNS name instead of a URI',
       change: { names: names([{ type: 'dns', value: `spiffe://${trustDomain}` }], false) },
     },
-    { name: 'one extension too many', change: { extra: new Extension('1.2.3.4', false, new Uint8Array([5, 0])) } },
-  ])('refuses $name', async ({ change }) => {
-    const der = await make(change);
+    { name: 'an extra extension', change: { extra: new Extension('1.2.3.4', false, new Uint8Array([5, 0])) } },
+  ])('rejects $name', async ({ change }) => {
+    const der = await createCertificate(change);
     expect(() => readAuthority(der, trustDomain)).toThrow(refused);
   });
 
-  test('refuses one with another hash than SHA-256', async () => {
+  test('rejects a signature with a hash other than SHA-256', async () => {
     const certificate = await X509CertificateGenerator.create({
       subject: 'CN=a',
       issuer: 'CN=a',
       publicKey: publicKeyInfo(publicOf(key)),
       signingKey: signingCryptoKey(key),
       signingAlgorithm: { name: 'ECDSA', hash: 'SHA-384' },
-      extensions: Object.values(right),
+      extensions: Object.values(validExtensions),
     });
     expect(() => readAuthority(new Uint8Array(certificate.rawData), trustDomain)).toThrow(refused);
   });
 
-  test('refuses one that another key signed', async () => {
-    const der = await make({}, generateSigningKey());
+  test('rejects a certificate that is not self-signed', async () => {
+    const der = await createCertificate({}, generateSigningKey());
     expect(() => readAuthority(der, trustDomain)).toThrow(refused);
   });
 
-  test('refuses a leaf', async () => {
+  test('rejects a leaf certificate', async () => {
     const der = await forge();
     expect(() => readAuthority(der, trustDomain)).toThrow(refused);
   });

@@ -1,23 +1,23 @@
 /**
- * Authorities of workload certificates: making one, and reading one that the store or a bundle holds. That a certificate calls itself an authority counts for
- * nothing: the caller has it from the barrier or from a signed bundle.
+ * Creates and parses the CAs that issue workload certificates. Parsing does not make a CA trusted: the caller must have
+ * obtained it from the encrypted store or from a signed bundle.
  * @module
  */
 import { generateSigningKey, isIssuedBy, publicOf, type ReadCertificate, type SigningKey } from '@letterlock/crypto';
 import { ProblemError, workloadLifetimes } from '@letterlock/protocol';
-import { authorityExtensions, signCertificate } from './certificate-profile.ts';
+import { buildAuthorityExtensions, signCertificate } from './certificate-profile.ts';
 import { extensionIds, readFacts, type CertificateFacts } from './read-profile.ts';
 import { KeyUsageFlags } from './x509-library.ts';
 
-/** An authority as verifiers know it. */
+/** A CA's certificate, which is all that a verifier needs. */
 export interface TrustedAuthority {
   readonly der: Uint8Array;
   readonly read: ReadCertificate;
-  /** Seconds. */
+  /** The start of the validity period, in Unix seconds. */
   readonly notBefore: number;
   readonly notAfter: number;
 }
-/** An authority that can sign. */
+/** A CA together with its private key. */
 export interface Authority extends TrustedAuthority {
   readonly key: SigningKey;
 }
@@ -25,31 +25,31 @@ export interface Authority extends TrustedAuthority {
 const { keyUsage, subjectAlternativeName, basicConstraints, subjectKeyIdentifier } = extensionIds;
 const profileExtensions = [subjectKeyIdentifier, keyUsage, subjectAlternativeName, basicConstraints].toSorted();
 
-/** A new self-signed authority of a trust domain, with a new key. */
-export async function createAuthority(o: {
+/** Creates a self-signed CA with a new key for a trust domain. */
+export async function createAuthority(options: {
   readonly trustDomain: string;
   readonly nowSeconds: number;
-  /** Default 90 days. */
+  /** The CA's lifetime. The default is 90 days. */
   readonly lifetimeSeconds?: number;
 }): Promise<Authority> {
   const key = generateSigningKey('P-256');
   const publicKey = publicOf(key);
-  // A name of its own for each: two authorities of one name would be told apart by trial.
+  // Give each CA a unique name. Otherwise, a verifier could tell two CAs apart only by trying both keys.
   const name = `CN=Letterlock workloads ${key.thumbprint.replaceAll(/[^A-Za-z0-9]/g, '').slice(0, 16)}`;
   const der = await signCertificate({
     subject: name,
     issuer: name,
     publicKey,
     signingKey: key,
-    notBefore: o.nowSeconds - workloadLifetimes.backdated,
-    notAfter: o.nowSeconds + (o.lifetimeSeconds ?? workloadLifetimes.authority),
-    extensions: await authorityExtensions(o.trustDomain, publicKey),
+    notBefore: options.nowSeconds - workloadLifetimes.backdated,
+    notAfter: options.nowSeconds + (options.lifetimeSeconds ?? workloadLifetimes.authority),
+    extensions: await buildAuthorityExtensions(options.trustDomain, publicKey),
   });
-  return { ...readAuthority(der, o.trustDomain), key };
+  return { ...readAuthority(der, options.trustDomain), key };
 }
 
-/** What speaks against a certificate as an authority, in the order in which it is asked. */
-const violations: readonly (readonly [string, (facts: CertificateFacts, trustDomain: string) => boolean])[] = [
+/** The checks of a CA certificate, in order. Each has a name, and a function that returns true for a violation. */
+const profileChecks: readonly (readonly [string, (facts: CertificateFacts, trustDomain: string) => boolean])[] = [
   ['self_signed', ({ read }) => !isIssuedBy(read, read)],
   ['key', ({ read, isEcdsaWithSha256 }) => read.key.kind !== 'P-256' || !isEcdsaWithSha256],
   ['extensions', ({ extensions }) => !isSameList(extensions, profileExtensions)],
@@ -59,12 +59,18 @@ const violations: readonly (readonly [string, (facts: CertificateFacts, trustDom
   ['name', ({ names }, trustDomain) => !isOnlyName(names, `spiffe://${trustDomain}`)],
 ];
 
-/** Reads an authority of a trust domain; its dates are for whoever uses it. @throws 'bad_key' with reason authority_profile */
+/**
+ * Parses a CA certificate and checks it against our profile. The caller must check its validity dates.
+ * @throws 'bad_key' (reason `authority_profile`).
+ */
 export function readAuthority(der: Uint8Array, trustDomain: string): TrustedAuthority {
   const facts = readFacts(der);
-  const violated = violations.find(([, isViolated]) => isViolated(facts, trustDomain));
+  const violated = profileChecks.find(([, isViolated]) => isViolated(facts, trustDomain));
   if (violated !== undefined) {
-    throw new ProblemError('bad_key', { reason: 'authority_profile', detail: `Authority certificate: ${violated[0]}` });
+    throw new ProblemError('bad_key', {
+      reason: 'authority_profile',
+      detail: `The CA certificate does not match the expected profile: ${violated[0]}`,
+    });
   }
   const { read, notBefore, notAfter } = facts;
   return { der, read, notBefore, notAfter };

@@ -1,4 +1,7 @@
-/** The profiles of our certificates (docs/protocol.md#31-workloads) as extensions, and the one place where a certificate is signed. @module */
+/**
+ * Builds the extensions of our certificate profiles (docs/protocol.md#31-workloads), and signs all our certificates.
+ * @module
+ */
 import {
   dateOfSeconds,
   fillPublicRandom,
@@ -33,24 +36,27 @@ export interface CertificateToSign {
   readonly extensions: readonly Extension[];
 }
 
-/** ECDSA P-256 with SHA-256, a random serial number of 127 bits. @returns DER */
-export async function signCertificate(o: CertificateToSign): Promise<Uint8Array> {
+/**
+ * Signs a certificate with ECDSA P-256 and SHA-256, and gives it a random 127-bit serial number.
+ * @returns The certificate as DER.
+ */
+export async function signCertificate(options: CertificateToSign): Promise<Uint8Array> {
   const certificate = await X509CertificateGenerator.create({
-    serialNumber: serialNumber(),
-    subject: o.subject,
-    issuer: o.issuer,
-    notBefore: dateOfSeconds(o.notBefore),
-    notAfter: dateOfSeconds(o.notAfter),
-    publicKey: publicKeyInfo(o.publicKey),
-    signingKey: signingCryptoKey(o.signingKey),
+    serialNumber: generateSerialNumber(),
+    subject: options.subject,
+    issuer: options.issuer,
+    notBefore: dateOfSeconds(options.notBefore),
+    notAfter: dateOfSeconds(options.notAfter),
+    publicKey: publicKeyInfo(options.publicKey),
+    signingKey: signingCryptoKey(options.signingKey),
     signingAlgorithm: { name: 'ECDSA', hash: 'SHA-256' },
-    extensions: [...o.extensions],
+    extensions: [...options.extensions],
   });
   return new Uint8Array(certificate.rawData);
 }
 
-/** An authority that signs leaves and nothing below them. */
-export async function authorityExtensions(trustDomain: string, key: VerifyingKey): Promise<readonly Extension[]> {
+/** Builds the extensions for a CA that may sign leaf certificates, but no intermediate CAs. */
+export async function buildAuthorityExtensions(trustDomain: string, key: VerifyingKey): Promise<readonly Extension[]> {
   return [
     new BasicConstraintsExtension(true, 0, true),
     new KeyUsagesExtension(KeyUsageFlags.keyCertSign | KeyUsageFlags.cRLSign, true),
@@ -59,24 +65,26 @@ export async function authorityExtensions(trustDomain: string, key: VerifyingKey
   ];
 }
 
-/** What all leaves of an authority say, by its key: making it takes longer than signing. */
-const sharedExtensions = new WeakMap<SigningKey, ReturnType<typeof makeSharedExtensions>>();
+/** Caches the extensions that all leaves of a CA share, by the CA's key. Building them takes longer than signing. */
+const sharedExtensions = new WeakMap<SigningKey, ReturnType<typeof buildSharedExtensions>>();
 
-/** A leaf: a workload for both directions, or the service for one. */
-export async function leafExtensions(o: {
+/**
+ * Builds the extensions for a leaf. A workload's is valid for clients and servers, and the service's only for servers.
+ */
+export async function buildLeafExtensions(options: {
   readonly names: readonly AlternativeName[];
   readonly isForClients: boolean;
   readonly issuerKey: SigningKey;
 }): Promise<readonly Extension[]> {
-  const { names, isForClients, issuerKey } = o;
-  if (!sharedExtensions.has(issuerKey)) sharedExtensions.set(issuerKey, makeSharedExtensions(issuerKey));
+  const { names, isForClients, issuerKey } = options;
+  if (!sharedExtensions.has(issuerKey)) sharedExtensions.set(issuerKey, buildSharedExtensions(issuerKey));
   const { constraints, usage, forBoth, forServers, issuer } = await sharedExtensions.get(issuerKey)!;
-  // Critical, because the subject is empty. RFC 5280 §4.2.1.6
+  // The alternative name must be critical, because the subject is empty (RFC 5280 §4.2.1.6).
   const named = new SubjectAlternativeNameExtension([...names], true);
   return [constraints, usage, isForClients ? forBoth : forServers, named, issuer];
 }
 
-async function makeSharedExtensions(
+async function buildSharedExtensions(
   issuerKey: SigningKey,
 ): Promise<Record<'constraints' | 'usage' | 'forBoth' | 'forServers' | 'issuer', Extension>> {
   const { clientAuth, serverAuth } = ExtendedKeyUsage;
@@ -89,8 +97,8 @@ async function makeSharedExtensions(
   };
 }
 
-/** 16 bytes; the first is 0x40 to 0x7f, so that the number is positive and has no leading zero. */
-function serialNumber(): string {
+/** Returns 16 bytes as hex. The first is 0x40 to 0x7f, so that the number is positive and has no leading zero. */
+function generateSerialNumber(): string {
   const serial = Buffer.alloc(16);
   fillPublicRandom(serial, 0, serial.length);
   serial[0] = 0x40 | (serial[0]! & 0x3f);

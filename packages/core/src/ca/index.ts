@@ -1,4 +1,7 @@
-/** Workload certificates: the authorities, their rotation and bundle, issuing in a proven name, and the strict verifier. @module */
+/**
+ * Exports the workload CAs, with their rotation and trust bundle, and the issuer and verifier of certificates.
+ * @module
+ */
 export { createAuthority, readAuthority, type Authority } from './authority.ts';
 export { issueServerCertificate, proveWorkload, type ProvenWorkload } from './issue.ts';
 export { parseSvid, type Svid } from './parse-svid.ts';

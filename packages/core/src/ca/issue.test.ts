@@ -10,7 +10,7 @@ const key = publicOf(agentKey);
 const given = { authority, key, nowSeconds, workload };
 
 describe('issueSvid()', () => {
-  test('writes the profile, in the name that was proven', async () => {
+  test('issues a certificate with the leaf profile and the verified identity', async () => {
     const { der, notAfter } = await issueSvid(given);
     expect(notAfter).toBe(nowSeconds + 3600);
     const { read, subject, notBefore, names } = readFacts(der);
@@ -23,37 +23,37 @@ describe('issueSvid()', () => {
     expect(parseSvid(der, { trustDomain, authorities: [authority], nowSeconds }).identity).toEqual(identity);
   });
 
-  test('gives each certificate another serial number', async () => {
+  test('gives each certificate a different serial number', async () => {
     const serials = await Promise.all(
-      [given, given].map(async (o) => readFacts((await issueSvid(o)).der).read.certificate.serialNumber),
+      [given, given].map(async (options) => readFacts((await issueSvid(options)).der).read.certificate.serialNumber),
     );
     expect(new Set(serials).size).toBe(2);
   });
 
   test.each([
-    { name: 'a shorter life', lifetimeSeconds: 120, notAfter: nowSeconds + 120 },
-    { name: 'a longer life, which is cut', lifetimeSeconds: 86_400, notAfter: nowSeconds + 3600 },
-  ])('gives $name', async ({ lifetimeSeconds, notAfter }) => {
+    { name: 'honours a shorter lifetime', lifetimeSeconds: 120, notAfter: nowSeconds + 120 },
+    { name: 'caps a longer lifetime at one hour', lifetimeSeconds: 86_400, notAfter: nowSeconds + 3600 },
+  ])('$name', async ({ lifetimeSeconds, notAfter }) => {
     expect((await issueSvid({ ...given, lifetimeSeconds })).notAfter).toBe(notAfter);
   });
 
-  test('never outlives the authority', async () => {
-    const ending = { ...authority, notAfter: nowSeconds + 60 };
-    expect((await issueSvid({ ...given, authority: ending })).notAfter).toBe(nowSeconds + 60);
+  test('never issues a certificate that outlives the CA', async () => {
+    const expiring = { ...authority, notAfter: nowSeconds + 60 };
+    expect((await issueSvid({ ...given, authority: expiring })).notAfter).toBe(nowSeconds + 60);
   });
 
-  test('issues nothing by an authority that has ended', async () => {
-    const ended = { ...authority, notAfter: nowSeconds };
-    await expect(issueSvid({ ...given, authority: ended })).rejects.toMatchObject({
+  test('refuses to issue when the CA has expired', async () => {
+    const expired = { ...authority, notAfter: nowSeconds };
+    await expect(issueSvid({ ...given, authority: expired })).rejects.toMatchObject({
       code: 'unavailable',
       reason: 'authority_expired',
     });
   });
 
   test.each([
-    { name: 'of another kind', other: publicOf(generateSigningKey('P-384')), reason: 'key_kind' },
-    { name: 'that is the authority’s own', other: publicOf(authority.key), reason: 'key_in_use' },
-  ])('issues nothing for a key $name', async ({ other, reason }) => {
+    { name: 'that is not P-256', other: publicOf(generateSigningKey('P-384')), reason: 'key_kind' },
+    { name: "that is the CA's own", other: publicOf(authority.key), reason: 'key_in_use' },
+  ])('refuses to certify a key $name', async ({ other, reason }) => {
     await expect(issueSvid({ ...given, key: other })).rejects.toMatchObject({ code: 'bad_key', reason });
   });
 
@@ -61,7 +61,7 @@ describe('issueSvid()', () => {
     { name: 'a namespace with a slash', change: { ns: 'shop/sa/x' } },
     { name: 'an uppercase uid', change: { pod: identity.pod.toUpperCase() } },
     { name: 'an empty ServiceAccount', change: { sa: '' } },
-  ])('issues nothing for $name', async ({ change }) => {
+  ])('refuses to issue for $name', async ({ change }) => {
     const odd = proveWorkload({ identity: { ...identity, ...change }, containerId: 'x' });
     await expect(issueSvid({ ...given, workload: odd })).rejects.toThrow(RangeError);
   });
@@ -70,7 +70,7 @@ describe('issueSvid()', () => {
 describe('issueServerCertificate()', () => {
   const hosts = ['letterlock.letterlock-system.svc', '10.0.0.7', 'fd00::7'];
 
-  test('names hosts, for servers alone', async () => {
+  test('issues a server-only certificate for the given hosts', async () => {
     const { der } = await issueServerCertificate({ authority, key, nowSeconds, hosts });
     const { names, purposes, isAuthority } = readFacts(der);
     expect(names).toEqual([
@@ -82,13 +82,13 @@ describe('issueServerCertificate()', () => {
     expect(isAuthority).toBe(false);
   });
 
-  test('is no workload’s', async () => {
+  test('issues a certificate that is not accepted as a workload certificate', async () => {
     const { der } = await issueServerCertificate({ authority, key, nowSeconds, hosts });
     const refused = expect.objectContaining({ reason: 'cert_purpose' });
     expect(() => parseSvid(der, { trustDomain, authorities: [authority], nowSeconds })).toThrow(refused);
   });
 
-  test('needs a host', async () => {
+  test('throws for an empty list of hosts', async () => {
     await expect(issueServerCertificate({ authority, key, nowSeconds, hosts: [] })).rejects.toThrow(RangeError);
   });
 });

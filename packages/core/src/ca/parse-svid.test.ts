@@ -26,14 +26,14 @@ const rules: SvidRules = { trustDomain, authorities: [authority], nowSeconds };
 const { clientAuth, serverAuth, codeSigning } = ExtendedKeyUsage;
 const { digitalSignature, keyCertSign, cRLSign, keyAgreement } = KeyUsageFlags;
 const otherAuthority = await createAuthority({ trustDomain, nowSeconds });
-/** The genuine authority's name and key identifier over another key. */
+/** A CA with the real CA's name but a different key. */
 const impostor: Authority = { ...authority, key: otherAuthority.key };
 const emptyUnknown = new Extension('1.2.3.4', false, new Uint8Array([5, 0]));
 
 const url = (value: string): Forgery => ({ extensions: { names: uris(value) } });
 
-async function refusal(o: Forgery, change: Partial<SvidRules> = {}): Promise<string> {
-  const der = await forge(o);
+async function findRejectionReason(forgery: Forgery, change: Partial<SvidRules> = {}): Promise<string> {
+  const der = await forge(forgery);
   try {
     parseSvid(der, { ...rules, ...change });
     return 'accepted';
@@ -43,19 +43,19 @@ async function refusal(o: Forgery, change: Partial<SvidRules> = {}): Promise<str
 }
 
 describe('parseSvid()', () => {
-  test('gives the identity, the key and the end of a right certificate', async () => {
+  test('returns the identity, key and expiry of a valid certificate', async () => {
     const svid = parseSvid(await forge(), rules);
     expect(svid.identity).toEqual(identity);
     expect(svid.key.thumbprint).toBe(agentKey.thumbprint);
     expect(svid.notAfter).toBe(nowSeconds + 3600);
   });
 
-  test('knows each authority of the bundle', async () => {
+  test('accepts a certificate from any CA in the bundle', async () => {
     const der = await forge({ issuer: otherAuthority });
     expect(parseSvid(der, { ...rules, authorities: [authority, otherAuthority] }).identity).toEqual(identity);
   });
 
-  // Each row differs from the right certificate in one thing, and the genuine authority signed it.
+  // Each row differs from a valid certificate in one property. The real CA signs it unless the row says otherwise.
   const rows: readonly { readonly name: string; readonly forgery: Forgery; readonly reason: string }[] = [
     { name: 'cA=true', forgery: { extensions: { basic: basic(true) } }, reason: 'cert_authority' },
     {
@@ -92,7 +92,7 @@ describe('parseSvid()', () => {
     },
     { name: 'serverAuth alone', forgery: { extensions: { purposes: purposes([serverAuth]) } }, reason: 'cert_purpose' },
     {
-      name: 'codeSigning besides',
+      name: 'an additional codeSigning purpose',
       forgery: { extensions: { purposes: purposes([clientAuth, serverAuth, codeSigning]) } },
       reason: 'cert_purpose',
     },
@@ -104,7 +104,7 @@ describe('parseSvid()', () => {
       reason: 'cert_names',
     },
     {
-      name: 'a DNS name besides',
+      name: 'an additional DNS name',
       forgery: {
         extensions: {
           names: names([
@@ -116,7 +116,7 @@ describe('parseSvid()', () => {
       reason: 'cert_names',
     },
     {
-      name: 'an address besides',
+      name: 'an additional IP address',
       forgery: {
         extensions: {
           names: names([
@@ -133,7 +133,7 @@ describe('parseSvid()', () => {
       reason: 'cert_names',
     },
     {
-      name: 'a mail address that is the URI',
+      name: 'the URI as an email address',
       forgery: { extensions: { names: names([{ type: 'email', value: uri }]) } },
       reason: 'cert_names',
     },
@@ -162,24 +162,28 @@ describe('parseSvid()', () => {
       reason: 'cert_extensions',
     },
     { name: 'a subject', forgery: { subject: 'CN=orders' }, reason: 'cert_subject' },
-    { name: '24 h of life', forgery: { notAfter: nowSeconds + 86_400 }, reason: 'cert_lifetime' },
+    { name: 'a lifetime of 24 hours', forgery: { notAfter: nowSeconds + 86_400 }, reason: 'cert_lifetime' },
     {
-      name: 'a second more than 65 minutes of life',
+      name: 'a lifetime one second longer than 65 minutes',
       forgery: { notAfter: nowSeconds + 3601 },
       reason: 'cert_lifetime',
     },
-    { name: 'an end that is past', forgery: { notAfter: nowSeconds - 1 }, reason: 'cert_expired' },
-    { name: 'a beginning to come', forgery: { notBefore: nowSeconds + 1 }, reason: 'cert_not_yet_valid' },
+    { name: 'an expired certificate', forgery: { notAfter: nowSeconds - 1 }, reason: 'cert_expired' },
+    {
+      name: 'a certificate that is not yet valid',
+      forgery: { notBefore: nowSeconds + 1 },
+      reason: 'cert_not_yet_valid',
+    },
     { name: 'SHA-384', forgery: { hash: 'SHA-384' }, reason: 'cert_signature' },
     { name: 'a P-384 key', forgery: { publicKey: publicOf(generateSigningKey('P-384')) }, reason: 'cert_key' },
     { name: 'an RSA key', forgery: { publicKey: publicOf(generateSigningKey('RSA')) }, reason: 'cert_key' },
-    { name: 'another authority', forgery: { issuer: otherAuthority }, reason: 'cert_chain' },
+    { name: 'an untrusted CA', forgery: { issuer: otherAuthority }, reason: 'cert_chain' },
     {
-      name: 'another authority of the same name and key identifier',
+      name: "an untrusted CA with the trusted CA's name",
       forgery: { issuer: impostor },
       reason: 'cert_chain',
     },
-    { name: 'an issuer of another name', forgery: { issuerName: 'CN=Somebody' }, reason: 'cert_chain' },
+    { name: 'a different issuer name', forgery: { issuerName: 'CN=Somebody' }, reason: 'cert_chain' },
     { name: 'an uppercase uid', forgery: url(uri.replace('3f25', '3F25')), reason: 'cert_identity' },
     { name: 'an uppercase scheme', forgery: url(uri.replace('spiffe', 'SPIFFE')), reason: 'cert_identity' },
     { name: 'a quoted comma', forgery: url(`${uri}", DNS:"evil.example`), reason: 'cert_identity' },
@@ -200,16 +204,16 @@ describe('parseSvid()', () => {
       reason: 'cert_identity',
     },
     {
-      name: 'a trust domain with a final dot',
+      name: 'a trust domain with a trailing dot',
       forgery: url(uri.replace('prod.example', 'prod.example.')),
       reason: 'cert_identity',
     },
     { name: '..', forgery: url(uri.replace('/sa/orders', '/sa/../sa/orders')), reason: 'cert_identity' },
     { name: '%2F', forgery: url(uri.replace('orders', 'orders%2Fx')), reason: 'cert_identity' },
-    { name: 'a slash at the end', forgery: url(`${uri}/`), reason: 'cert_identity' },
+    { name: 'a trailing slash', forgery: url(`${uri}/`), reason: 'cert_identity' },
     { name: 'a query', forgery: url(`${uri}?x=1`), reason: 'cert_identity' },
     { name: 'a fragment', forgery: url(`${uri}#x`), reason: 'cert_identity' },
-    { name: 'a line feed at the end', forgery: url(`${uri}\n`), reason: 'cert_identity' },
+    { name: 'a trailing line feed', forgery: url(`${uri}\n`), reason: 'cert_identity' },
     { name: 'a NUL', forgery: url(`${uri}\0`), reason: 'cert_identity' },
     {
       name: 'a namespace of 64 characters',
@@ -219,49 +223,49 @@ describe('parseSvid()', () => {
     { name: 'an empty namespace', forgery: url(uri.replace('shop', '')), reason: 'cert_identity' },
     { name: 'no pod', forgery: url('spiffe://prod.example/ns/shop/sa/orders'), reason: 'cert_identity' },
     { name: 'https', forgery: url(uri.replace('spiffe', 'https')), reason: 'cert_identity' },
-    { name: 'a uid that is none', forgery: url(uri.replace(/[^/]+$/, '-'.repeat(36))), reason: 'cert_identity' },
+    { name: 'a malformed uid', forgery: url(uri.replace(/[^/]+$/, '-'.repeat(36))), reason: 'cert_identity' },
   ];
 
-  test.each(rows)('refuses $name', async ({ forgery, reason }) => {
-    expect(await refusal(forgery)).toBe(reason);
+  test.each(rows)('rejects $name', async ({ forgery, reason }) => {
+    expect(await findRejectionReason(forgery)).toBe(reason);
   });
 
   test.each([
-    { name: 'before it begins', at: nowSeconds - 301, reason: 'cert_chain' },
+    { name: 'before the certificate is valid', at: nowSeconds - 301, reason: 'cert_chain' },
     { name: 'at its first second', at: nowSeconds - 300, reason: 'accepted' },
     { name: 'at its last second', at: nowSeconds + 3600, reason: 'accepted' },
-    { name: 'after it', at: nowSeconds + 3601, reason: 'cert_expired' },
-  ])('looks at the clock: $name', async ({ at, reason }) => {
-    expect(await refusal({}, { nowSeconds: at })).toBe(reason);
+    { name: 'after it expires', at: nowSeconds + 3601, reason: 'cert_expired' },
+  ])('checks the validity period: $name', async ({ at, reason }) => {
+    expect(await findRejectionReason({}, { nowSeconds: at })).toBe(reason);
   });
 
   test.each([
     { name: 'expired', change: { notAfter: nowSeconds - 1 } },
     { name: 'not yet valid', change: { notBefore: nowSeconds + 1 } },
-  ])('refuses a leaf of an authority that is $name', async ({ change }) => {
-    expect(await refusal({}, { authorities: [{ ...authority, ...change }] })).toBe('cert_chain');
+  ])('rejects a leaf whose CA is $name', async ({ change }) => {
+    expect(await findRejectionReason({}, { authorities: [{ ...authority, ...change }] })).toBe('cert_chain');
   });
 
-  test('refuses a leaf where no authority is trusted', async () => {
-    expect(await refusal({}, { authorities: [] })).toBe('cert_chain');
+  test('rejects a leaf when no CA is trusted', async () => {
+    expect(await findRejectionReason({}, { authorities: [] })).toBe('cert_chain');
   });
 
-  // Its issuer would be verified by the genuine authority, and is no authority.
-  test('refuses a leaf that a leaf signed', async () => {
-    expect(await refusal({ issuer: await asIssuer(generateSigningKey()) })).toBe('cert_chain');
+  // The real CA signed this issuer, but the issuer is not a CA.
+  test('rejects a leaf that another leaf signed', async () => {
+    expect(await findRejectionReason({ issuer: await asIssuer(generateSigningKey()) })).toBe('cert_chain');
   });
 
-  test('refuses a leaf that signed itself', async () => {
+  test('rejects a self-signed leaf', async () => {
     const self = { ...authority, key: agentKey };
-    expect(await refusal({ issuer: self, issuerName: 'CN=self', subject: 'CN=self' })).toBe('cert_chain');
+    expect(await findRejectionReason({ issuer: self, issuerName: 'CN=self', subject: 'CN=self' })).toBe('cert_chain');
   });
 
-  test('refuses an authority as a leaf', () => {
+  test('rejects a CA certificate as a leaf', () => {
     const refused = expect.objectContaining({ code: 'bad_proof' });
     expect(() => parseSvid(authority.der, rules)).toThrow(refused);
   });
 
-  test('refuses what is not one certificate in DER', async () => {
+  test('rejects input that is not exactly one DER certificate', async () => {
     const der = await forge();
     const form = expect.objectContaining({ code: 'bad_proof', reason: 'cert_form' });
     const pem = Buffer.from(readCertificate(der).certificate.toString());
@@ -275,7 +279,7 @@ describe('parseSvid()', () => {
     for (const input of inputs) expect(() => parseSvid(input, rules)).toThrow(form);
   });
 
-  test('refuses a certificate of which a bit was flipped, wherever', async () => {
+  test('rejects a certificate with a flipped bit', async () => {
     const der = await forge();
     for (let index = 0; index < der.length; index += 7) {
       const changed = Uint8Array.from(der);

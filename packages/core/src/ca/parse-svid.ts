@@ -1,8 +1,8 @@
 /**
- * The strict verifier of workload certificates (docs/protocol.md#31-workloads), to be asked after every TLS handshake: OpenSSL lets leaves pass that are
- * authorities or have two names. No name is interpreted.
- * @mutated
+ * Strictly verifies workload certificates (docs/protocol.md#31-workloads). Call it after every TLS handshake, because
+ * OpenSSL accepts leaves that are CAs or have two names. Names must match exactly and are never normalised.
  * @module
+ * @mutated
  */
 import { isIssuedBy, type VerifyingKey } from '@letterlock/crypto';
 import { ProblemError, readWorkloadUri, workloadLifetimes, type WorkloadIdentity } from '@letterlock/protocol';
@@ -10,17 +10,20 @@ import { isSameList, type TrustedAuthority } from './authority.ts';
 import { extensionIds, readFacts, type CertificateFacts } from './read-profile.ts';
 import { ExtendedKeyUsage, KeyUsageFlags } from './x509-library.ts';
 
-/** A workload as its certificate proves it. That the key is still the pod's own is asked of its row in the store. */
+/**
+ * A workload's identity according to its certificate. Whether the key is still the pod's current one must be checked
+ * against its row in the store.
+ */
 export interface Svid {
   readonly identity: WorkloadIdentity;
   readonly key: VerifyingKey;
-  /** Seconds. */
+  /** When the certificate expires, in Unix seconds. */
   readonly notAfter: number;
 }
 
 export interface SvidRules {
   readonly trustDomain: string;
-  /** Those of the present bundle. */
+  /** The CAs in the current trust bundle. */
   readonly authorities: readonly TrustedAuthority[];
   readonly nowSeconds: number;
 }
@@ -36,7 +39,7 @@ const profileExtensions = [
 const criticalExtensions = [keyUsage, subjectAlternativeName, basicConstraints].toSorted();
 const purposes: readonly string[] = [ExtendedKeyUsage.clientAuth, ExtendedKeyUsage.serverAuth].toSorted();
 
-/** Every violation by its reason in the log, the first one wins. */
+/** The checks, in order. Each has the reason that is logged, and a function that returns true for a violation. */
 const rules: readonly (readonly [string, (facts: CertificateFacts, rules: SvidRules) => boolean])[] = [
   [
     'cert_chain',
@@ -57,7 +60,11 @@ const rules: readonly (readonly [string, (facts: CertificateFacts, rules: SvidRu
   ['cert_identity', ({ names }, { trustDomain }) => readWorkloadUri(names[0]!.value)?.td !== trustDomain],
 ];
 
-/** @param der - the leaf as the TLS peer presented it. @throws 'bad_proof' with the reason of the first rule that is violated */
+/**
+ * Verifies a workload certificate and returns its identity.
+ * @param der - The leaf certificate that the TLS peer presented.
+ * @throws 'bad_proof' with the reason of the first check that fails.
+ */
 export function parseSvid(der: Uint8Array, given: SvidRules): Svid {
   const facts = readFacts(der);
   const violated = rules.find(([, isViolated]) => isViolated(facts, given));
@@ -66,7 +73,7 @@ export function parseSvid(der: Uint8Array, given: SvidRules): Svid {
   return { identity: readWorkloadUri(names[0]!.value)!, key: read.key, notAfter };
 }
 
-/** A chain is one link long: an authority of ours signs nothing but leaves. */
+/** Returns whether a currently valid CA directly signed the certificate. Our CAs never sign intermediates. */
 function isIssuer(authority: TrustedAuthority, { read }: CertificateFacts, nowSeconds: number): boolean {
   const isValid = authority.notBefore <= nowSeconds && nowSeconds <= authority.notAfter;
   return isValid && isIssuedBy(read, authority.read);

@@ -1,6 +1,6 @@
 /**
- * A certificate as its checks look at it: parsed twice, by node:crypto for keys and signatures, by @peculiar/x509 for extensions.
- * A certificate that one of the two cannot read is refused.
+ * Extracts the properties of a certificate that the profile checks need. It is parsed twice: by node:crypto for keys
+ * and signatures, and by @peculiar/x509 for extensions. It is rejected if either parser fails.
  * @module
  */
 import { readCertificate, type ReadCertificate } from '@letterlock/crypto';
@@ -14,7 +14,10 @@ import {
   type Extension,
 } from './x509-library.ts';
 
-/** Object identifiers of the extensions that our profiles have. @source RFC 5280 §4.2.1 */
+/**
+ * The object identifiers (OIDs) of the extensions in our profiles.
+ * @source RFC 5280 §4.2.1
+ */
 export const extensionIds = {
   subjectKeyIdentifier: '2.5.29.14',
   keyUsage: '2.5.29.15',
@@ -27,38 +30,42 @@ export const extensionIds = {
 export interface CertificateFacts {
   readonly read: ReadCertificate;
   readonly subject: string;
-  /** Seconds. */
+  /** The start of the validity period, in Unix seconds. */
   readonly notBefore: number;
   readonly notAfter: number;
   readonly isEcdsaWithSha256: boolean;
-  /** Identifiers, sorted; a repeated one is there as often as it is in the certificate. */
+  /** The sorted OIDs of all extensions. A repeated extension is listed each time that it occurs. */
   readonly extensions: readonly string[];
-  /** Identifiers of those that are critical, sorted. */
+  /** The sorted OIDs of the critical extensions. */
   readonly critical: readonly string[];
-  /** Flags of @peculiar/x509, 0 without the extension. */
+  /** The key usage as @peculiar/x509 flags, or 0 if the extension is missing. */
   readonly keyUsage: number;
-  /** Identifiers, sorted. */
+  /** The sorted OIDs of the extended key usages. */
   readonly purposes: readonly string[];
   readonly names: readonly { readonly type: string; readonly value: string }[];
   readonly isAuthority: boolean;
   readonly pathLength: number | undefined;
 }
 
-/** @throws 'bad_proof' with reason cert_form */
+/**
+ * Parses a DER certificate.
+ * @throws 'bad_proof' (reason `cert_form`).
+ */
 export function readFacts(der: Uint8Array): CertificateFacts {
   try {
-    // Text in PEM would be read too, and TLS never gives it.
-    if (der[0] !== 0x30 || der.length > limits.certificateBytes) throw new TypeError('certificate length or form');
+    // Require DER. The parsers would also accept PEM, which TLS never supplies.
+    if (der[0] !== 0x30 || der.length > limits.certificateBytes)
+      throw new TypeError('The certificate is too long or is not DER');
     const read = readCertificate(der);
     const parsed = new X509Certificate(Buffer.from(der));
     const { hash, name } = parsed.signatureAlgorithm as {
       readonly name: string;
       readonly hash?: { readonly name: string };
     };
-    const basic = extensionOf(parsed, extensionIds.basicConstraints, BasicConstraintsExtension);
-    const usage = extensionOf(parsed, extensionIds.keyUsage, KeyUsagesExtension);
-    const purposes = extensionOf(parsed, extensionIds.extendedKeyUsage, ExtendedKeyUsageExtension);
-    const names = extensionOf(parsed, extensionIds.subjectAlternativeName, SubjectAlternativeNameExtension);
+    const basic = findExtension(parsed, extensionIds.basicConstraints, BasicConstraintsExtension);
+    const usage = findExtension(parsed, extensionIds.keyUsage, KeyUsagesExtension);
+    const purposes = findExtension(parsed, extensionIds.extendedKeyUsage, ExtendedKeyUsageExtension);
+    const names = findExtension(parsed, extensionIds.subjectAlternativeName, SubjectAlternativeNameExtension);
     return {
       read,
       subject: parsed.subject,
@@ -73,7 +80,7 @@ export function readFacts(der: Uint8Array): CertificateFacts {
       keyUsage: usage?.usages ?? 0,
       purposes: (purposes?.usages ?? []).map(String).toSorted(),
       names: (names?.names.items ?? []).map(({ type, value }) => ({ type, value })),
-      // Both parsers must say no.
+      // Treat the certificate as a CA if either parser says that it is one.
       isAuthority: read.certificate.ca || (basic?.ca ?? false),
       pathLength: basic?.pathLength,
     };
@@ -82,12 +89,12 @@ export function readFacts(der: Uint8Array): CertificateFacts {
   }
 }
 
-function extensionOf<T extends Extension>(
+function findExtension<T extends Extension>(
   certificate: X509Certificate,
   id: string,
   kind: new (raw: NodeJS.BufferSource) => T,
 ): T | undefined {
   const found = certificate.extensions.find(({ type }) => type === id);
-  // The library has parsed those that it knows.
+  // The library has already parsed the extensions that it knows.
   return found === undefined || found instanceof kind ? found : new kind(found.rawData);
 }

@@ -1,36 +1,39 @@
 /**
- * Two-slot rotation of authorities as a pure state machine: a new one is shown before it signs, an old one after it signed. No authority signs that nobody has
- * seen.
- * @mutated
+ * Implements CA rotation as a pure state machine with at most two trusted CAs. A new CA is published before it starts
+ * signing, and the old CA stays trusted after it stops. A CA therefore never signs before verifiers know it.
  * @module
+ * @mutated
  */
 import { limits, workloadLifetimes } from '@letterlock/protocol';
 
-/** Times in seconds, so that tests and short-lived installations can shorten them together. */
+/** The rotation schedule, in seconds. Tests and short-lived installations shorten all of its times together. */
 export interface RotationTimes {
-  /** Life of an authority. */
+  /** The lifetime of a CA. */
   readonly lifetime: number;
-  /** A new one is published when so much of the old one's life is left. */
+  /** How long before the signing CA expires its successor is published. */
   readonly renewBefore: number;
-  /** From publishing to signing: every agent has fetched the bundle by then. */
+  /** How long a new CA is published before it signs, so that every agent has fetched the bundle. */
   readonly published: number;
-  /** From the last signature to removal: every certificate of it has ended by then. */
+  /** How long an old CA stays trusted after it stops signing, so that all its certificates have expired. */
   readonly retired: number;
-  /** Longest life of a leaf from now on. */
+  /** The maximum lifetime of newly issued leaf certificates. */
   readonly leaf: number;
 }
 
-/** What an installation says of its lifetimes, seconds. */
+/** The lifetimes that an installation configures, in seconds. */
 export interface ChosenLifetimes {
   readonly leaf: number;
   readonly authority: number;
-  /** Default a third of the authority's. */
+  /** How long before a CA expires it is renewed. The default is a third of its lifetime. */
   readonly renewBefore?: number | undefined;
-  /** For so long a new authority is shown before it signs, and the old one is kept beyond its last certificate. */
+  /** How long a new CA is published before it signs, and how long the old CA outlasts its last certificate. */
   readonly overlap: number;
 }
 
-/** A twelfth more than a leaf lives: clocks differ, and another replica may sign until it has looked. */
+/**
+ * Derives the rotation schedule from the configured lifetimes. An old CA gets an extra twelfth of a leaf's lifetime,
+ * because clocks differ and another replica may sign with it until its next poll.
+ */
 export function rotationTimesOf({ leaf, authority, renewBefore, overlap }: ChosenLifetimes): RotationTimes {
   return {
     lifetime: authority,
@@ -41,43 +44,46 @@ export function rotationTimesOf({ leaf, authority, renewBefore, overlap }: Chose
   };
 }
 
-/** @source docs/protocol.md#31-workloads */
+/**
+ * The default rotation schedule.
+ * @source docs/protocol.md#31-workloads
+ */
 export const defaultRotationTimes: RotationTimes = rotationTimesOf({
   leaf: workloadLifetimes.leaf,
   authority: workloadLifetimes.authority,
   overlap: workloadLifetimes.authorityPublished,
 });
 
-/** How often a replica must look, seconds: a fraction of the shortest time that something may be overdue. */
+/** Returns how often a replica must poll, in seconds: a tenth of the shortest deadline, between 1 and 60. */
 export function lookEverySeconds({ leaf, published }: RotationTimes): number {
   return Math.min(60, Math.max(1, Math.floor(Math.min(leaf, published) / 10)));
 }
 
-/** What rotation needs to know of an authority. */
+/** The only property of a CA that rotation needs. */
 export interface Dated {
   readonly notAfter: number;
 }
 
 export interface RotationState<A extends Dated> {
-  /** Of the bundle; grows with every step. */
+  /** The trust bundle's sequence number, which increases with every step. */
   readonly seq: number;
   readonly signing: A;
-  /** Trusted, and signs from some time on. */
+  /** The CA that is already trusted and will sign next. */
   readonly next?: { readonly authority: A; readonly publishedAt: number };
-  /** Trusted, and signs no more. */
+  /** The CA that is still trusted but no longer signs. */
   readonly retiring?: { readonly authority: A; readonly stoppedAt: number };
-  /** No longer trusted for anything new, oldest first. */
+  /** The retired CAs, oldest first. They are trusted only for signatures from their validity period. */
   readonly past: readonly A[];
 }
 
 export type RotationStep = 'publish' | 'switch' | 'retire';
 
-export function firstState<A extends Dated>(authority: A): RotationState<A> {
+export function createInitialState<A extends Dated>(authority: A): RotationState<A> {
   return { seq: 1, signing: authority, past: [] };
 }
 
-/** Those that verifiers trust, the one that signs first. */
-export function trustedOf<A extends Dated>({ signing, next, retiring }: RotationState<A>): readonly A[] {
+/** Returns the CAs that verifiers trust, with the signing CA first. */
+export function listTrusted<A extends Dated>({ signing, next, retiring }: RotationState<A>): readonly A[] {
   return [
     signing,
     ...(next === undefined ? [] : [next.authority]),
@@ -85,8 +91,11 @@ export function trustedOf<A extends Dated>({ signing, next, retiring }: Rotation
   ];
 }
 
-/** The step that is due. @param options - `isRequested`: a rotation was asked for, after a rekey */
-export function dueStep(
+/**
+ * Returns the rotation step that is due, if any.
+ * @param options - Set `isRequested` to start a rotation now, as after a rekey.
+ */
+export function findDueStep(
   state: RotationState<Dated>,
   nowSeconds: number,
   times: RotationTimes,
@@ -96,12 +105,16 @@ export function dueStep(
   if (retiring !== undefined) return nowSeconds >= retiring.stoppedAt + times.retired ? 'retire' : undefined;
   const left = signing.notAfter - nowSeconds;
   if (next === undefined) return options.isRequested || left <= times.renewBefore ? 'publish' : undefined;
-  // Without an authority that lives as long as a leaf nobody could enrol: then to wait would help nobody.
+  // Switch early if the signing CA expires before a new leaf would. Waiting would soon leave pods unable to enrol.
   return nowSeconds >= next.publishedAt + times.published || left < times.leaf ? 'switch' : undefined;
 }
 
-/** The state after a step. @param fresh - a new authority, for `publish` alone. @throws TypeError for a step that is not possible */
-export function afterStep<A extends Dated>(
+/**
+ * Returns the state after a rotation step.
+ * @param fresh - The new CA, which only `publish` needs.
+ * @throws TypeError if the step is not possible in this state.
+ */
+export function applyStep<A extends Dated>(
   state: RotationState<A>,
   step: RotationStep,
   nowSeconds: number,
@@ -118,5 +131,5 @@ export function afterStep<A extends Dated>(
   if (step === 'retire' && retiring !== undefined) {
     return { seq, signing, past: [...past, retiring.authority].slice(-limits.pastAuthorities) };
   }
-  throw new TypeError(`Cannot rotate: ${step} does not follow from this state`);
+  throw new TypeError(`Cannot rotate the CA: the step ${step} is not possible in the current state`);
 }

@@ -1,6 +1,6 @@
 /**
- * The names of the web platform that @peculiar/x509 declares its functions with, as Node has them.
- * Without names that Node declares itself.
+ * Declares the Web Crypto global types that @peculiar/x509 uses, in terms of Node's types. Types that Node already
+ * declares globally are left out.
  * @module
  */
 import type { webcrypto } from 'node:crypto';

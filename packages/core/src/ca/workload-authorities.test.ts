@@ -10,7 +10,7 @@ import { authoritiesPath, decodeAuthorities, encodeAuthorities, type AuthoritySt
 import { createAuthority } from './authority.ts';
 import { proveWorkload } from './issue.ts';
 import { agentKey, authority, forge, identity, nowSeconds, trustDomain } from './testing/forge.ts';
-import { firstState, rotationTimesOf } from './rotation.ts';
+import { createInitialState, rotationTimesOf } from './rotation.ts';
 import { WorkloadAuthorities } from './workload-authorities.ts';
 
 const instanceKey = generateSigningKey();
@@ -24,7 +24,7 @@ class World {
   readonly clock = new FixedClock(nowSeconds);
   #replicas = 0;
 
-  /** Another replica of the same installation. */
+  /** Opens the CAs as a new replica of the same installation. */
   open(): Promise<WorkloadAuthorities> {
     const { store, barrier, clock } = this;
     this.#replicas += 1;
@@ -63,7 +63,7 @@ const claimsOf = (authorities: WorkloadAuthorities) =>
   openBundle(authorities.bundle(), publicOf(instanceKey), { nowSeconds: world.clock.nowSeconds(), leastSeq: 0 });
 
 describe('WorkloadAuthorities', () => {
-  test('makes the first authority once, whoever comes first', async () => {
+  test('creates the first CA only once when replicas start concurrently', async () => {
     const [a, b] = await Promise.all([world.open(), world.open()]);
     const c = await world.open();
     expect(new Set([a, b, c].map(({ trusted }) => trusted[0]!.read.key.thumbprint)).size).toBe(1);
@@ -73,7 +73,7 @@ describe('WorkloadAuthorities', () => {
     );
   });
 
-  test('issues a certificate that it and every other replica knows', async () => {
+  test('issues a certificate that another replica accepts', async () => {
     const a = await world.open();
     const b = await world.open();
     const { der } = await a.issue(workload, key);
@@ -81,26 +81,26 @@ describe('WorkloadAuthorities', () => {
     expect(b.parse(der).key.thumbprint).toBe(agentKey.thumbprint);
   });
 
-  test('refuses a certificate of an authority that it does not hold', async () => {
+  test('rejects a certificate from an unknown CA', async () => {
     const a = await world.open();
     const der = await forge();
     expect(() => a.parse(der)).toThrow(expect.objectContaining({ reason: 'cert_chain' }));
   });
 
   test.each([
-    { change: 'its end', by: () => world.clock.advance(3601), reason: 'cert_expired' },
-    { change: 'a clock that was set back', by: () => world.clock.step(-7200), reason: 'cert_chain' },
+    { change: 'it expires', by: () => world.clock.advance(3601), reason: 'cert_expired' },
+    { change: 'the clock is set back', by: () => world.clock.step(-7200), reason: 'cert_chain' },
     {
-      change: 'the end of its authority',
+      change: 'its CA is replaced',
       by: async (authorities: WorkloadAuthorities) => {
         const other = await createAuthority({ trustDomain, nowSeconds, lifetimeSeconds: 86_400 });
-        const record = encodeAuthorities({ ...firstState(other), seq: 2 }).expose();
+        const record = encodeAuthorities({ ...createInitialState(other), seq: 2 }).expose();
         await world.put(world.barrier.seal(authoritiesPath, record));
         await authorities.refresh();
       },
       reason: 'cert_chain',
     },
-  ])('refuses what it has accepted after $change', async ({ by, reason }) => {
+  ])('rejects a previously accepted certificate after $change', async ({ by, reason }) => {
     const a = await world.open();
     const { der } = await a.issue(workload, key);
     expect(a.parse(der)).toBe(a.parse(der));
@@ -108,13 +108,13 @@ describe('WorkloadAuthorities', () => {
     expect(() => a.parse(der)).toThrow(expect.objectContaining({ reason }));
   });
 
-  test('issues nothing for another trust domain', async () => {
+  test('refuses to issue for another trust domain', async () => {
     const a = await world.open();
     const foreign = proveWorkload({ identity: { ...identity, td: 'test.example' }, containerId: 'x' });
     expect(() => a.issue(foreign, key)).toThrow(TypeError);
   });
 
-  test('rotates: shown, signing after two hours, removed when the last certificate has ended', async () => {
+  test('publishes a new CA, switches after two hours, and retires the old CA when its last certificate has expired', async () => {
     const a = await world.open();
     const b = await world.open();
     const first = a.trusted[0]!.read.key.thumbprint;
@@ -147,11 +147,11 @@ describe('WorkloadAuthorities', () => {
     expect(await world.audited('AAAAAAAAAA2')).toEqual(['authority.switch']);
   });
 
-  test('after a seal that outlasts the authority the next one signs at once', async () => {
+  test('switches immediately when the CA expired while the service was sealed', async () => {
     const a = await world.open();
     world.clock.advance(91 * 86_400);
-    const ended = expect.objectContaining({ code: 'unavailable', reason: 'authority_expired' });
-    await expect(a.issue(workload, key)).rejects.toEqual(ended);
+    const expired = expect.objectContaining({ code: 'unavailable', reason: 'authority_expired' });
+    await expect(a.issue(workload, key)).rejects.toEqual(expired);
     expect(await a.advance()).toBe('publish');
     expect(await a.advance()).toBe('switch');
     const { der } = await a.issue(workload, key);
@@ -159,7 +159,7 @@ describe('WorkloadAuthorities', () => {
     expect(await a.advance()).toBeUndefined();
   });
 
-  test('takes no step by a clock in doubt', async () => {
+  test('does not rotate while the clock is in doubt', async () => {
     const a = await world.open();
     world.clock.step(365 * 86_400);
     world.clock.certain = undefined;
@@ -170,7 +170,7 @@ describe('WorkloadAuthorities', () => {
     expect(a.trusted).toHaveLength(1);
   });
 
-  test('lets leaves live as long as it is told to', async () => {
+  test('uses the configured lifetimes', async () => {
     const { store, barrier, clock } = world;
     const audit = new AuditTrail({ replica: 'AAAAAAAAAA1', barrier, clock });
     const times = rotationTimesOf({ leaf: 120, authority: 900, overlap: 30 });
@@ -180,13 +180,13 @@ describe('WorkloadAuthorities', () => {
     expect(a.trusted[0]!.notAfter).toBe(nowSeconds + 900);
   });
 
-  test('begins when it is asked to', async () => {
+  test('starts a rotation on request', async () => {
     const a = await world.open();
     expect(await a.advance({ isRequested: true })).toBe('publish');
     expect(await a.advance({ isRequested: true })).toBeUndefined();
   });
 
-  test('takes each step once, also when two replicas take it together', async () => {
+  test('takes a step only once when two replicas try it concurrently', async () => {
     const [a, b] = [await world.open(), await world.open()];
     world.clock.advance(60 * 86_400);
     const steps = await Promise.all([a.advance(), b.advance()]);
@@ -199,7 +199,7 @@ describe('WorkloadAuthorities', () => {
   });
 
   test.each(['lost', 'answer_lost', 'sent_twice'] as const)(
-    'ends in one state after a transaction that is %s',
+    'converges on one state after a store fault (%s)',
     async (fault) => {
       const a = await world.open();
       world.clock.advance(60 * 86_400);
@@ -217,7 +217,7 @@ describe('WorkloadAuthorities', () => {
     },
   );
 
-  test('signs a bundle that names the authorities, and keeps it until its half life or the next number', async () => {
+  test('signs a bundle of the CAs, and caches it until half its lifetime or the next rotation step', async () => {
     const a = await world.open();
     const bundle = a.bundle();
     expect(claimsOf(a)).toEqual({
@@ -236,7 +236,7 @@ describe('WorkloadAuthorities', () => {
     expect(claimsOf(a)).toMatchObject({ seq: 2 });
   });
 
-  test('refuses a record that was put back', async () => {
+  test('rejects a rolled-back record', async () => {
     const a = await world.open();
     const before = await world.record();
     await a.advance({ isRequested: true });
@@ -244,18 +244,18 @@ describe('WorkloadAuthorities', () => {
     await expect(a.refresh()).rejects.toMatchObject({ code: 'internal', reason: 'authorities_older' });
   });
 
-  test('refuses a store that has lost the record', async () => {
+  test('throws when the record disappears from the store', async () => {
     const a = await world.open();
     await world.memory.transact({ compare: [], then: [{ do: 'delete', key: authoritiesPath }] });
     await expect(a.refresh()).rejects.toMatchObject({ code: 'internal', reason: 'authorities_missing' });
   });
 
-  test('refuses a record that cannot be read', async () => {
+  test('rejects an unreadable record', async () => {
     await world.put(world.barrier.seal(authoritiesPath, encodeUtf8('nothing of the kind')));
     await expect(world.open()).rejects.toMatchObject({ code: 'internal', reason: 'authorities_unreadable' });
   });
 
-  test('issues nothing after disposal', async () => {
+  test('throws `sealed` after disposal', async () => {
     const a = await world.open();
     a[Symbol.dispose]();
     const sealed = expect.objectContaining({ code: 'sealed' });
@@ -265,7 +265,7 @@ describe('WorkloadAuthorities', () => {
     expect(() => a.trusted).toThrow(sealed);
   });
 
-  test('issues to the service itself', async () => {
+  test('issues a server certificate for the service', async () => {
     const a = await world.open();
     const { notAfter } = await a.issueServer(['letterlock.letterlock-system.svc'], key);
     expect(notAfter).toBe(nowSeconds + 3600);
@@ -280,7 +280,7 @@ describe('decodeAuthorities()', () => {
     past: [await createAuthority({ trustDomain, nowSeconds })],
   });
 
-  test('reads what encodeAuthorities wrote, and no key of a past authority', async () => {
+  test('round-trips the CAs, except for the keys of past CAs', async () => {
     const before = await state();
     using encoded = encodeAuthorities(before);
     const after = decodeAuthorities(encoded.expose(), trustDomain);
@@ -294,20 +294,20 @@ describe('decodeAuthorities()', () => {
   test.each([
     { name: 'another trust domain', change: (bytes: Uint8Array) => bytes, td: 'test.example' },
     {
-      name: 'a byte behind it',
+      name: 'a trailing byte',
       change: (bytes: Uint8Array) => Buffer.concat([bytes, Buffer.from([0])]),
       td: trustDomain,
     },
-    { name: 'a byte fewer', change: (bytes: Uint8Array) => bytes.subarray(0, -1), td: trustDomain },
+    { name: 'a truncated record', change: (bytes: Uint8Array) => bytes.subarray(0, -1), td: trustDomain },
     { name: 'a header that is too long', change: () => Buffer.from('ffffffff', 'hex'), td: trustDomain },
-  ])('refuses $name', async ({ change, td }) => {
+  ])('rejects $name', async ({ change, td }) => {
     using encoded = encodeAuthorities(await state());
     const bytes = change(encoded.expose());
     const unreadable = expect.objectContaining({ code: 'internal', reason: 'authorities_unreadable' });
     expect(() => decodeAuthorities(bytes, td)).toThrow(unreadable);
   });
 
-  test('refuses a key that is not the certificate’s', async () => {
+  test('rejects a key that does not match its certificate', async () => {
     const before = await state();
     using encoded = encodeAuthorities({ ...before, signing: { ...authority, key: generateSigningKey() } });
     const unreadable = expect.objectContaining({ reason: 'authorities_unreadable' });
@@ -315,7 +315,7 @@ describe('decodeAuthorities()', () => {
   });
 });
 
-test('the bundle holds certificates also where the barrier gives its plaintext as a Buffer', async () => {
+test('returns intact certificates in the bundle when the barrier returns a Buffer', async () => {
   const opened = await world.open();
   const open = world.barrier.open.bind(world.barrier);
   world.barrier.open = (path, record) => Buffer.from(open(path, record));

@@ -1,4 +1,8 @@
-/** The authorities of an unsealed installation: kept in the store, followed by every replica, rotated by one step at a time. @module */
+/**
+ * Manages the workload CAs of an unsealed installation. They live in the store, every replica follows them, and they
+ * rotate one step at a time.
+ * @module
+ */
 import { signBundle, type SigningKey, type VerifyingKey } from '@letterlock/crypto';
 import { encodeBase64url, ProblemError, workloadLifetimes } from '@letterlock/protocol';
 import { commitChange, factsOfService, type AuditAct, type AuditedStore } from '../audit/index.ts';
@@ -6,30 +10,33 @@ import { authoritiesPath, decodeAuthorities, encodeAuthorities, type AuthoritySt
 import { createAuthority, type TrustedAuthority } from './authority.ts';
 import { issueServerCertificate, issueSvid, type IssuedCertificate, type ProvenWorkload } from './issue.ts';
 import { parseSvid, type Svid } from './parse-svid.ts';
-import { afterStep, defaultRotationTimes, dueStep, firstState, trustedOf } from './rotation.ts';
+import { applyStep, defaultRotationTimes, findDueStep, createInitialState, listTrusted } from './rotation.ts';
 import type { RotationStep, RotationTimes } from './rotation.ts';
 
 export interface WorkloadAuthoritiesOptions extends AuditedStore {
   readonly trustDomain: string;
   readonly instanceKey: SigningKey;
-  /** Default those of the protocol. */
+  /** The rotation schedule. The default is the one in the protocol. */
   readonly times?: RotationTimes;
 }
 
-interface Held {
+interface LoadedAuthorities {
   readonly state: AuthorityState;
-  /** Of the record, for the next step's compare. */
+  /** The record's revision, which the next rotation step compares. */
   readonly revision: number;
 }
 
-/** Another replica may create or step in the same moment. */
-const attempts = 3;
+/** The number of attempts to load or create the first CA. Another replica may be writing at the same time. */
+const maxAttempts = 3;
 
 export class WorkloadAuthorities implements Disposable {
-  readonly #o: WorkloadAuthoritiesOptions;
+  readonly #options: WorkloadAuthoritiesOptions;
   readonly #times: RotationTimes;
-  #held: Held | undefined;
-  /** Certificates of connections, which are shown with each call and each second of a watch: what was proven holds while nothing changes. */
+  #loaded: LoadedAuthorities | undefined;
+  /**
+   * Caches verified client certificates, which are checked on every call and every second of a watch. An entry is valid
+   * until the CAs change or the certificate expires.
+   */
   readonly #parsed = new WeakMap<
     Uint8Array,
     { readonly svid: Svid; readonly state: AuthorityState; readonly atSeconds: number }
@@ -37,64 +44,84 @@ export class WorkloadAuthorities implements Disposable {
   #bundle: { readonly seq: number; readonly signedAt: number; readonly jws: string } | undefined;
 
   private constructor(options: WorkloadAuthoritiesOptions) {
-    this.#o = options;
+    this.#options = options;
     this.#times = options.times ?? defaultRotationTimes;
   }
 
-  /** Reads the authorities, or makes the first one. @throws 'unavailable', 'sealed', 'internal' */
+  /**
+   * Loads the CAs, and creates the first one if there is none.
+   * @throws 'unavailable', 'sealed' or 'internal'.
+   */
   static async open(options: WorkloadAuthoritiesOptions): Promise<WorkloadAuthorities> {
     const authorities = new WorkloadAuthorities(options);
-    for (let attempt = 0; attempt < attempts; attempt += 1) {
+    for (let attempt = 0; attempt < maxAttempts; attempt += 1) {
       await authorities.refresh();
-      if (authorities.#held !== undefined) return authorities;
-      const first = firstState(await authorities.#create());
+      if (authorities.#loaded !== undefined) return authorities;
+      const first = createInitialState(await authorities.#create());
       await authorities.#store(first, 0, 'authority.create');
     }
     throw new ProblemError('unavailable', { reason: 'authorities_contended' });
   }
 
-  /** Those that are trusted now. @throws 'sealed' after disposal */
+  /**
+   * The CAs that are currently trusted.
+   * @throws 'sealed' after disposal.
+   */
   get trusted(): readonly TrustedAuthority[] {
-    return trustedOf(this.#state);
+    return listTrusted(this.#state);
   }
 
-  /** Number of the bundle. */
+  /** The trust bundle's sequence number. */
   get seq(): number {
     return this.#state.seq;
   }
 
-  /** A certificate for a pod, in the name that was proven. @throws 'bad_key', 'unavailable', 'sealed' */
+  /**
+   * Issues a certificate for a pod's verified identity.
+   * @throws 'bad_key', 'unavailable' or 'sealed'.
+   */
   issue(workload: ProvenWorkload, key: VerifyingKey): Promise<IssuedCertificate> {
-    if (workload.identity.td !== this.#o.trustDomain) throw new TypeError('Cannot issue: another trust domain');
-    return issueSvid({ ...this.#issuing(key), workload });
+    if (workload.identity.td !== this.#options.trustDomain)
+      throw new TypeError('Cannot issue a certificate: the workload belongs to another trust domain');
+    return issueSvid({ ...this.#buildIssueOptions(key), workload });
   }
 
-  /** A certificate for the service's own listeners; to be had anew at half its life and after each change of `seq`. */
+  /** Issues a certificate for the service's listeners. Renew it at half its lifetime, and whenever `seq` changes. */
   issueServer(hosts: readonly string[], key: VerifyingKey): Promise<IssuedCertificate> {
-    return issueServerCertificate({ ...this.#issuing(key), hosts });
+    return issueServerCertificate({ ...this.#buildIssueOptions(key), hosts });
   }
 
-  /** Who a TLS peer is. @throws as parseSvid */
+  /**
+   * Verifies a TLS peer's certificate and returns its identity.
+   * @throws The errors of `parseSvid`.
+   */
   parse(der: Uint8Array): Svid {
     const state = this.#state;
-    const nowSeconds = this.#o.clock.nowSeconds();
+    const nowSeconds = this.#options.clock.nowSeconds();
     const known = this.#parsed.get(der);
-    // No leaf outlives its authority (issue.ts).
+    // The CA's expiry needs no separate check, because no leaf outlives its CA (see issue.ts).
     const isKnown = known?.state === state && known.atSeconds <= nowSeconds && nowSeconds <= known.svid.notAfter;
     if (isKnown) return known.svid;
-    const svid = parseSvid(der, { trustDomain: this.#o.trustDomain, authorities: trustedOf(state), nowSeconds });
+    const svid = parseSvid(der, {
+      trustDomain: this.#options.trustDomain,
+      authorities: listTrusted(state),
+      nowSeconds,
+    });
     this.#parsed.set(der, { svid, state, atSeconds: nowSeconds });
     return svid;
   }
 
-  /** `letterlock-bundle+jws`; signed anew for each number, and at half its life. */
+  /**
+   * Returns the signed trust bundle (`letterlock-bundle+jws`). It is signed again when `seq` changes, and at half its
+   * lifetime.
+   */
   bundle(): string {
     const state = this.#state;
-    const iat = this.#o.clock.nowSeconds();
+    const iat = this.#options.clock.nowSeconds();
     const isFresh = this.#bundle?.seq === state.seq && iat - this.#bundle.signedAt < workloadLifetimes.bundle / 2;
     if (this.#bundle === undefined || !isFresh) {
-      const jws = signBundle(this.#o.instanceKey, {
-        certs: trustedOf(state).map(({ der }) => encodeBase64url(der)),
+      const jws = signBundle(this.#options.instanceKey, {
+        certs: listTrusted(state).map(({ der }) => encodeBase64url(der)),
         exp: iat + workloadLifetimes.bundle,
         iat,
         past: state.past.map(({ der }) => encodeBase64url(der)),
@@ -105,46 +132,50 @@ export class WorkloadAuthorities implements Disposable {
     return this.#bundle.jws;
   }
 
-  /** Follows what other replicas did; to be called at least every ten minutes. @throws 'unavailable', 'sealed', 'internal' */
+  /**
+   * Loads changes that other replicas have made. Call it at least every ten minutes.
+   * @throws 'unavailable', 'sealed' or 'internal'.
+   */
   async refresh(): Promise<void> {
-    const { store, barrier, trustDomain } = this.#o;
+    const { store, barrier, trustDomain } = this.#options;
     const [entry] = (await store.range({ key: barrier.keyOf(authoritiesPath) })).entries;
     if (entry === undefined) {
-      if (this.#held !== undefined) throw new ProblemError('internal', { reason: 'authorities_missing' });
+      if (this.#loaded !== undefined) throw new ProblemError('internal', { reason: 'authorities_missing' });
       return;
     }
-    if (entry.modRevision === this.#held?.revision) return;
+    if (entry.modRevision === this.#loaded?.revision) return;
     const plaintext = barrier.open(authoritiesPath, entry.value);
     try {
       const state = decodeAuthorities(plaintext, trustDomain);
-      // A record that was put back would bring back authorities that are no longer trusted.
-      if (this.#held !== undefined && state.seq < this.#held.state.seq) {
+      // Reject a rolled-back record, which would restore CAs that are no longer trusted.
+      if (this.#loaded !== undefined && state.seq < this.#loaded.state.seq) {
         throw new ProblemError('internal', { reason: 'authorities_older' });
       }
-      this.#held = { state, revision: entry.modRevision };
+      this.#loaded = { state, revision: entry.modRevision };
     } finally {
       plaintext.fill(0);
     }
   }
 
   /**
-   * Refreshes, then takes the step that is due, if any. To be called every minute; by whom does not matter.
-   * None while the clock is in doubt.
-   * @param options - `isRequested`: begin a rotation now, after a rekey. @returns the step that this call took.
+   * Refreshes the CAs, and takes the rotation step that is due, unless the clock is in doubt. Call it every minute, on
+   * any or all replicas.
+   * @param options - Set `isRequested` to start a rotation now, as after a rekey.
+   * @returns The step that this call took, if any.
    */
   async advance(
     options: { readonly isRequested: boolean } = { isRequested: false },
   ): Promise<RotationStep | undefined> {
     await this.refresh();
     const { state, revision } = this.#required;
-    // An authority that is retired too early takes the certificates of all its workloads with it.
-    const nowSeconds = this.#o.clock.certainSeconds();
+    // Use the certain time: retiring a CA too early would invalidate the certificates of all its workloads.
+    const nowSeconds = this.#options.clock.certainSeconds();
     if (nowSeconds === undefined) return undefined;
-    const step = dueStep(state, nowSeconds, this.#times, options);
+    const step = findDueStep(state, nowSeconds, this.#times, options);
     if (step === undefined) return undefined;
     const fresh = step === 'publish' ? await this.#create() : undefined;
     const isTaken = await this.#store(
-      afterStep(state, step, nowSeconds, fresh) as AuthorityState,
+      applyStep(state, step, nowSeconds, fresh) as AuthorityState,
       revision,
       `authority.${step}`,
     );
@@ -152,33 +183,33 @@ export class WorkloadAuthorities implements Disposable {
     return isTaken ? step : undefined;
   }
 
-  /** Forgets the keys: after this nothing is issued. */
+  /** Drops the private keys. No certificate can be issued afterwards. */
   [Symbol.dispose](): void {
-    this.#held = undefined;
+    this.#loaded = undefined;
     this.#bundle = undefined;
   }
 
-  get #required(): Held {
-    if (this.#held === undefined) throw new ProblemError('sealed', { reason: 'sealed' });
-    return this.#held;
+  get #required(): LoadedAuthorities {
+    if (this.#loaded === undefined) throw new ProblemError('sealed', { reason: 'sealed' });
+    return this.#loaded;
   }
 
   get #state(): AuthorityState {
     return this.#required.state;
   }
 
-  #issuing(key: VerifyingKey) {
+  #buildIssueOptions(key: VerifyingKey) {
     const authority = this.#state.signing;
-    return { authority, key, nowSeconds: this.#o.clock.nowSeconds(), lifetimeSeconds: this.#times.leaf };
+    return { authority, key, nowSeconds: this.#options.clock.nowSeconds(), lifetimeSeconds: this.#times.leaf };
   }
 
   #create() {
-    const { trustDomain, clock } = this.#o;
+    const { trustDomain, clock } = this.#options;
     return createAuthority({ trustDomain, nowSeconds: clock.nowSeconds(), lifetimeSeconds: this.#times.lifetime });
   }
 
   async #store(state: AuthorityState, revision: number, act: AuditAct): Promise<boolean> {
-    const { store, barrier, audit } = this.#o;
+    const { store, barrier, audit } = this.#options;
     const key = barrier.keyOf(authoritiesPath);
     using plaintext = encodeAuthorities(state);
     const { isApplied } = await commitChange(store, audit, [factsOfService(act, authoritiesPath, 'authority')], {

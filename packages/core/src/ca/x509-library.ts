@@ -1,6 +1,8 @@
 /**
- * The one door to @peculiar/x509, which wants reflect-metadata loaded before itself.
- * For writing certificates alone: its chain builder accepts a leaf that a leaf signed.
+ * Re-exports @peculiar/x509, which needs reflect-metadata to be loaded first. Import the library only from here.
+ *
+ * Use it only to write certificates and read their extensions, never to verify a chain: its chain builder accepts a
+ * leaf that another leaf signed.
  * @module
  */
 import 'reflect-metadata';

@@ -1,4 +1,8 @@
-/** Workload certificates signed by a genuine authority, right or wrong in exactly one way: what a stolen signer could write. @module */
+/**
+ * Forges workload certificates with a real CA's key, as an attacker who stole it could. Each is valid except for the
+ * property that a test changes.
+ * @module
+ */
 import {
   dateOfSeconds,
   generateSigningKey,
@@ -48,14 +52,14 @@ export { ExtendedKeyUsage, KeyUsageFlags };
 
 export interface Forgery {
   readonly issuer?: Authority;
-  /** Name of the issuer as it stands in the certificate. Default the issuer's own. */
+  /** The issuer name to write into the certificate. The default is the issuer's real name. */
   readonly issuerName?: string;
   readonly publicKey?: VerifyingKey;
   readonly subject?: string;
   readonly notBefore?: number;
   readonly notAfter?: number;
   readonly hash?: 'SHA-256' | 'SHA-384';
-  /** Each takes the place of the one of that name; undefined leaves it out. */
+  /** Replacements for the default extensions. An explicit undefined omits the extension. */
   readonly extensions?: {
     readonly basic?: Extension | undefined;
     readonly usage?: Extension | undefined;
@@ -66,8 +70,8 @@ export interface Forgery {
   };
 }
 
-export async function forge(o: Forgery = {}): Promise<Uint8Array> {
-  const issuer = o.issuer ?? authority;
+export async function forge(forgery: Forgery = {}): Promise<Uint8Array> {
+  const issuer = forgery.issuer ?? authority;
   const extensions = {
     basic: basic(false),
     usage: usage(KeyUsageFlags.digitalSignature),
@@ -75,23 +79,23 @@ export async function forge(o: Forgery = {}): Promise<Uint8Array> {
     names: uris(uri),
     identifier: await AuthorityKeyIdentifierExtension.create(publicKeyInfo(publicOf(issuer.key))),
     extra: undefined,
-    ...o.extensions,
+    ...forgery.extensions,
   };
   const certificate = await X509CertificateGenerator.create({
     serialNumber: '40000000000000000000000000000001',
-    subject: o.subject ?? '',
-    issuer: o.issuerName ?? issuer.read.certificate.subject,
-    notBefore: dateOfSeconds(o.notBefore ?? nowSeconds - 300),
-    notAfter: dateOfSeconds(o.notAfter ?? nowSeconds + 3600),
-    publicKey: publicKeyInfo(o.publicKey ?? publicOf(agentKey)),
+    subject: forgery.subject ?? '',
+    issuer: forgery.issuerName ?? issuer.read.certificate.subject,
+    notBefore: dateOfSeconds(forgery.notBefore ?? nowSeconds - 300),
+    notAfter: dateOfSeconds(forgery.notAfter ?? nowSeconds + 3600),
+    publicKey: publicKeyInfo(forgery.publicKey ?? publicOf(agentKey)),
     signingKey: signingCryptoKey(issuer.key),
-    signingAlgorithm: { name: 'ECDSA', hash: o.hash ?? 'SHA-256' },
+    signingAlgorithm: { name: 'ECDSA', hash: forgery.hash ?? 'SHA-256' },
     extensions: Object.values(extensions).filter((extension) => extension !== undefined),
   });
   return new Uint8Array(certificate.rawData);
 }
 
-/** The leaf itself as an issuer. */
+/** Creates a leaf certificate and returns it as an issuer. */
 export async function asIssuer(key: SigningKey): Promise<Authority> {
   const name = 'CN=leaf';
   const der = await forge({ publicKey: publicOf(key), subject: name });
