@@ -1,4 +1,8 @@
-/** What callers are told of a wrap: receipts, and refusals with what proves them. Only who may know that the wrap exists gets either. @module */
+/**
+ * Builds the responses about a wrap: signed receipts, and refusals with their evidence. Only callers that may know of
+ * the wrap receive either.
+ * @module
+ */
 import { signReceipt, type SigningKey } from '@letterlock/crypto';
 import { clockInDoubtReason, ProblemError, type ProblemMembers } from '@letterlock/protocol';
 import { bindingOfPath } from '../envelopes/binding-slot.ts';
@@ -12,58 +16,61 @@ import type { SeenWrap, WrapRecord } from './wrap-record.ts';
 export type WrapAct = Extract<ActionName, `wrap.${string}`>;
 export type WrapCaller = Permitted<WrapAct>['caller'];
 
-const otherKey = 'The wrap is for another key than enc names; it was not claimed';
+const wrongKeyDetail = 'The wrap is encrypted for a different key from the one in enc; it was not claimed';
 
-/** Of refusals whose members do not say it. */
+/** The error details by reason, for refusals that their other members do not explain. */
 const details: Readonly<Record<string, string>> = {
-  id_in_use: 'Another envelope was stored under this id: seal it again with a new one',
+  id_in_use: 'Another envelope is already stored under this id: encrypt it again with a new one',
   not_claimed: 'The wrap has not been opened, so there is nothing to acknowledge',
-  slot_for_other_key: otherKey,
-  slot_key_not_noted: otherKey,
+  slot_for_other_key: wrongKeyDetail,
+  slot_key_not_noted: wrongKeyDetail,
   [clockInDoubtReason]: clockInDoubt,
 };
 
-export function receiptFor(key: SigningKey, caller: WrapCaller, record: WrapRecord, revision: number): string {
+export function createReceipt(key: SigningKey, caller: WrapCaller, record: WrapRecord, revision: number): string {
   const { at, envelopeHash: eh, id, payloadHash: ph, state: st } = record;
   return signReceipt(key, { at, eh, id, nonce: caller.nonce, ph, rev: revision, st });
 }
 
-/** @throws what the caller is refused with */
+/**
+ * Returns the outcome if the request succeeded.
+ * @throws The error for the caller if it did not.
+ */
 export function expectAnswer(
   key: SigningKey,
   permitted: Permitted<WrapAct>,
   outcome: WrapOutcome,
 ): Extract<WrapOutcome, { readonly is: 'answered' }> {
   if (outcome.is === 'answered') return outcome;
-  throw problemOf(key, permitted, outcome);
+  throw createOutcomeError(key, permitted, outcome);
 }
 
-export function problemOf(key: SigningKey, permitted: Permitted<WrapAct>, outcome: WrapOutcome): ProblemError {
+export function createOutcomeError(key: SigningKey, permitted: Permitted<WrapAct>, outcome: WrapOutcome): ProblemError {
   if (outcome.is !== 'refused') return new ProblemError('internal', { reason: 'unexpected_outcome' });
   const { refusal, seen } = outcome;
-  return refused(refusal.code, refusal.reason, membersOf(key, permitted, refusal, seen));
+  return createRefusalError(refusal.code, refusal.reason, buildEvidence(key, permitted, refusal, seen));
 }
 
-/** Another envelope is stored under the id. */
-export function idInUse(): ProblemError {
-  return refused('conflict', 'id_in_use', {});
+/** Builds the error for an id under which a different envelope is already stored. */
+export function createIdInUseError(): ProblemError {
+  return createRefusalError('conflict', 'id_in_use', {});
 }
 
-function refused(code: WrapRefusal['code'], reason: string, members: ProblemMembers): ProblemError {
+function createRefusalError(code: WrapRefusal['code'], reason: string, members: ProblemMembers): ProblemError {
   const detail = details[reason];
   return new ProblemError(code, { reason, detail, members });
 }
 
-/** What a refusal proves; who opened the wrap only to writer and recipient. */
-function membersOf(
+/** Builds the evidence for a refusal. Only the writer and the recipient learn who opened the wrap. */
+function buildEvidence(
   key: SigningKey,
   { caller, receivesAs }: Permitted<WrapAct>,
   { code }: WrapRefusal,
   { record, revision }: SeenWrap,
 ): ProblemMembers {
   if (record === undefined || (code !== 'already_claimed' && code !== 'gone')) return {};
-  const members = { st: record.state, at: record.at, rcpt: receiptFor(key, caller, record, revision) };
-  // Of pods that a binding selects one opens it, and the others are told which.
+  const members = { st: record.state, at: record.at, rcpt: createReceipt(key, caller, record, revision) };
+  // Only one of the pods that a binding selects opens the wrap. The others may learn which one it was.
   const isReceiver =
     record.recipient === `k:${caller.id}` || record.recipient === receivesAs(bindingOfPath(record.path) ?? '');
   const isParty = isReceiver || caller.id === record.writer || record.claim?.reader === caller.id;

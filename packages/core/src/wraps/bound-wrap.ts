@@ -1,6 +1,6 @@
 /**
- * Which wrap a secret of a binding is now: the one that was stored for its path last. That is put by the very transaction that stores the wrap, and compared by
- * nothing: of two writers at once the later is the secret.
+ * Maps the path of a binding's secret to its current wrap, which is the last one stored for that path. The pointer is
+ * written unconditionally in the transaction that stores the wrap, so the later of two concurrent writers wins.
  * @module
  */
 import { integrity } from '@letterlock/crypto';
@@ -8,22 +8,22 @@ import { identifier, integer, limits, object, seconds, text, type WrapStateName 
 import { putRecord, readRecord, type Barrier, type Operation, type SealedStore, type Stored } from '../store/index.ts';
 import { openState, stateKey, type WrapRecord } from './wrap-record.ts';
 
-/** `at`: when it was stored. */
+/** The pointer from a path to its current wrap. `at` is when the wrap was stored. */
 const placeRecord = object({ at: seconds, id: identifier, path: text(limits.secretPathBytes), v: integer(1, 1) });
 type PlaceRecord = ReturnType<typeof placeRecord>;
 
-/** What has become of it, without anything of its content. Times in seconds. */
+/** A wrap's status, without any of its content. Times are in Unix seconds. */
 export interface ObservedWrap {
   readonly state: WrapStateName;
-  /** Since when it is in this state. */
+  /** When the wrap entered this state. */
   readonly at: number;
   readonly storedAt: number;
-  /** `sa:<namespace>/<name>` of a pod that stored it. */
+  /** The ServiceAccount of the pod that stored the wrap, as `sa:<namespace>/<name>`. */
   readonly by?: string | undefined;
   readonly writer: string;
   readonly recipient: string;
   readonly exp: number;
-  /** Key that claimed it. */
+  /** The id of the key that claimed the wrap. */
   readonly openedBy?: string | undefined;
 }
 
@@ -35,14 +35,21 @@ export function putPlace(barrier: Barrier, { at, id, path }: WrapRecord): Operat
   return putRecord(barrier, placePath(path), { at, id, path, v: 1 });
 }
 
-/** @throws 'unavailable', 'internal' (reason storage_integrity) if it is damaged or another path's */
+/**
+ * Reads the pointer to a path's current wrap.
+ * @throws 'unavailable', or 'internal' (reason `storage_integrity`) if the record is corrupt or belongs to another
+ * path.
+ */
 export async function findPlace({ store, barrier }: SealedStore, path: string): Promise<Stored<PlaceRecord>> {
   const place = await readRecord(store, barrier, placePath(path), placeRecord);
   if (place.value !== undefined && place.value.path !== path) throw integrity();
   return place;
 }
 
-/** Undefined: none. @throws 'unavailable' */
+/**
+ * Returns the status of a path's current wrap, or undefined if it has none.
+ * @throws 'unavailable'.
+ */
 export async function observeWrap({ store, barrier }: SealedStore, path: string): Promise<ObservedWrap | undefined> {
   const { value: place } = await findPlace({ store, barrier }, path);
   if (place === undefined) return undefined;

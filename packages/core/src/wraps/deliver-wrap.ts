@@ -1,4 +1,7 @@
-/** The delivery of a wrap that was just claimed, and what is looked at before the claim, which cannot be taken back. @module */
+/**
+ * Builds the delivery of a claimed wrap, and runs the checks that must come before the irreversible claim.
+ * @module
+ */
 import {
   hash43,
   sealDeliverySlot,
@@ -23,13 +26,16 @@ import type { WrapOutcome } from './run-wrap.ts';
 import { envelopePath, openState, stateKey } from './wrap-record.ts';
 
 export interface WrapDeliveryParts extends SealedStore {
-  /** Signs deliveries. */
+  /** The key that signs deliveries. */
   readonly instanceKey: SigningKey;
-  /** Absent outside Kubernetes. */
+  /** Support for wraps that are addressed to a SecretBinding. It is absent outside Kubernetes. */
   readonly bindings?: BindingSupport;
 }
 
-/** @returns a DeliveryResponse in canonical form */
+/**
+ * Encrypts a claimed wrap's slot to the reader's delivery key, and signs the delivery.
+ * @returns A `DeliveryResponse` as canonical JSON.
+ */
 export async function deliverWrap(
   { instanceKey, bindings }: WrapDeliveryParts,
   { caller, receivesAs }: Permitted<'wrap.open'>,
@@ -43,7 +49,7 @@ export async function deliverWrap(
     ? await sealBindingSlot(stored, { receivesAs, bindings, to, envelopeHash: eh, keyNumber })
     : await sealDeliverySlot({ to, eh, content: 'slot', plaintext: stored.slots[0] });
   const dlv = signDelivery(instanceKey, {
-    // The time of the claim, also when it is delivered again: that lies before `exp`, which the reader checks.
+    // Use the time of the claim even for a redelivery, because the reader checks that this time is before `exp`.
     at: claim.at,
     bhs: claim.bodyHashes,
     cid: claim.claimId,
@@ -60,8 +66,11 @@ export async function deliverWrap(
   return writeDelivery({ dlv, dslot, stored, writerKey });
 }
 
-/** A pod's name as the recipient of a wrap for a binding, whose slot was tried: nothing may keep it from being opened. */
-export async function receiverNameOf(
+/**
+ * Returns the recipient name under which a pod may open a binding's wrap, or undefined if it has none. It also opens
+ * the slot as a trial, so that the delivery cannot fail after the wrap has been claimed.
+ */
+export async function resolveBindingRecipient(
   parts: WrapDeliveryParts,
   { caller, action, receivesAs }: Permitted<'wrap.open'>,
 ): Promise<string | undefined> {

@@ -43,11 +43,11 @@ async function recordsOf(replica: string, last: number): Promise<(AuditRecord | 
   return records;
 }
 
-/** State changes and audit records are the same number, in the same transactions, and no audit number is lost. */
+/** Asserts that each state change has one audit record in its transaction, and that no sequence number is lost. */
 async function expectAccounted(): Promise<void> {
   await world.audit.resolve(journal, { limit: 1000 });
   await world.store.deliverLate();
-  // Lists what is void so far.
+  // Write one more record, which lists the void numbers so far.
   await world.audit.record(journal, closingFacts);
   const stateKey = world.barrier.keyOf(`wrap/st/${wrap.id}`);
   const auditParent = `${world.barrier.keyOf('au')}/`;
@@ -82,7 +82,7 @@ const closingFacts: AuditFacts = {
 
 interface Operation {
   readonly name: string;
-  /** What comes before it, without faults. */
+  /** The steps that run first, without faults. */
   readonly before: readonly ('store' | 'open' | 'endWindow')[];
   readonly run: () => Promise<unknown>;
   readonly state: string;
@@ -118,21 +118,21 @@ const operations: readonly Operation[] = [
   },
 ];
 const kinds = faults.filter((fault) => fault !== 'delayed');
-/** One fault at each call, and each pair of faults in a row: the recovery fails too. */
+/** The fault plans: one fault at each call, and each pair of consecutive faults, so that the recovery fails too. */
 const plans: readonly (readonly Fault[])[] = [0, 1, 2, 3].flatMap((calls) => {
   const untouched = Array.from({ length: calls }, (): Fault => 'none');
   return kinds.flatMap((first) => [[...untouched, first], ...kinds.map((second) => [...untouched, first, second])]);
 });
 
-describe('every fault at every call of the store', () => {
-  // What happened here is remembered, so that the first call is the change; otherwise it is a read.
+describe('every fault at every store call', () => {
+  // A replica that did the earlier steps has the wrap cached, so its first call is the change. Others read first.
   const places = ['here', 'elsewhere'] as const;
   const cases = operations.flatMap((operation) =>
     places.flatMap((where) => plans.map((plan) => ({ ...operation, where, plan: plan.join(', '), faultsAt: plan }))),
   );
 
   test.each(cases)(
-    '$name after what was done $where, with $plan: the retry converges, nothing is unrecorded',
+    '$name after earlier steps $where, with $plan: a retry converges and every change is audited',
     async ({ before, run, state, where, faultsAt }) => {
       const elsewhere = world.replica('BBBBBBBBBBB');
       for (const step of before) await steps[step](where === 'here' ? world.wraps : elsewhere);
@@ -150,7 +150,7 @@ describe('every fault at every call of the store', () => {
   );
 
   test.each(['answer_lost', 'sent_twice'] as const)(
-    'a storing whose answer says otherwise (%s) was done, and counts once',
+    'reports a wrap as created and counts it once when the response is misleading (%s)',
     async (fault) => {
       const firstCall = world.store.calls;
       world.store.choose = ({ index }) => (index === firstCall ? fault : 'none');
@@ -160,7 +160,7 @@ describe('every fault at every call of the store', () => {
   );
 
   test.each(['answer_lost', 'sent_twice'] as const)(
-    'an end whose answer says otherwise (%s) frees its place',
+    'releases the quota of a revoked wrap when the response is misleading (%s)',
     async (fault) => {
       await steps.store();
       const transition = world.store.calls;
@@ -170,7 +170,7 @@ describe('every fault at every call of the store', () => {
     },
   );
 
-  test('a store that never answers ends in unavailable, after a bounded number of calls', async () => {
+  test('throws `unavailable` after a bounded number of calls when the store never responds', async () => {
     await steps.store();
     const firstCall = world.store.calls;
     world.store.choose = ({ transaction }) => (transaction === undefined ? 'none' : 'lost');
@@ -182,7 +182,7 @@ describe('every fault at every call of the store', () => {
     expect(world.store.calls - firstCall).toBeLessThanOrEqual(12);
   });
 
-  test('a state that others change again and again ends in unavailable, after a bounded number of calls', async () => {
+  test('throws `unavailable` after a bounded number of calls when others keep changing the state', async () => {
     await steps.store();
     const key = world.barrier.keyOf(`wrap/st/${wrap.id}`);
     const contended: Store = {
@@ -201,7 +201,7 @@ describe('every fault at every call of the store', () => {
     expect(store.calls).toBe(13);
   });
 
-  test('an answer that is lost twice is told as such, not retried for ever', async () => {
+  test('gives up after two lost transactions', async () => {
     let silent = 0;
     world.store.choose = ({ transaction }) => {
       const isTransition = transaction?.otherwise?.length === 2;
@@ -216,7 +216,7 @@ describe('every fault at every call of the store', () => {
 });
 
 describe('claim race', () => {
-  test('of 50 readers with a claim id each, at three replicas, exactly one owns the wrap', async () => {
+  test('lets exactly one of 50 readers at three replicas claim the wrap', async () => {
     await steps.store();
     const wraps = replicas.slice(1).map((name) => world.replica(name, journal));
     const claims = Array.from({ length: 50 }, () => makeClaim());
@@ -236,7 +236,7 @@ describe('claim race', () => {
     }
   });
 
-  test('of 50 readers over a store that loses, delays and repeats, at most one owns it, and its retry succeeds', async () => {
+  test('lets only one of 50 readers claim the wrap on a faulty store, and its retry succeeds', async () => {
     for (let seed = 1; seed <= 40; seed += 1) {
       world = new WrapWorld({
         store: (memory) => {
@@ -268,7 +268,7 @@ describe('claim race', () => {
       store.choose = () => 'none';
       while (!(await isSettled(running))) store.release();
       await store.deliverLate();
-      // Whoever heard nothing tries again with the same claim id.
+      // Readers retry with the same claim id, as they would after a lost response.
       for (const index of claims.keys()) await attempt(index);
       expect([...codes].filter((each) => each !== 'already_claimed' && each !== 'unavailable')).toEqual([]);
       const owners = new Set(delivered.map(({ cid }) => cid));
@@ -278,7 +278,7 @@ describe('claim race', () => {
     }
   });
 
-  test('of 50 requests with one claim id, eight are delivered at most, each telling those before it', async () => {
+  test('delivers to only eight of 50 requests with one claim id, each listing the earlier ones', async () => {
     await steps.store();
     const outcomes = await Promise.allSettled(
       Array.from({ length: 50 }, () => world.openAs(reader, wrap.id, claim.request, callerFor(reader))),
@@ -313,7 +313,7 @@ async function isSettled(work: Promise<unknown>): Promise<boolean> {
   return settled;
 }
 
-/** A repeatable mixture: a third of the calls fail in one way or another. */
+/** Returns a repeatable sequence of faults, in which a third of the calls fail. */
 function pseudoRandomFaults(seed: number): () => Fault {
   let state = seed;
   return () => {
@@ -322,7 +322,7 @@ function pseudoRandomFaults(seed: number): () => Fault {
   };
 }
 
-describe('a seal that comes in the middle of a request', () => {
+describe('sealing the service during a request', () => {
   test.each(['lost', 'answer_lost'] as const)('leaves no audit number unaccounted for (%s)', async (fault) => {
     await steps.store();
     const { barrier } = world;

@@ -1,4 +1,7 @@
-/** Open-once wraps. @module */
+/**
+ * Exports wraps: envelopes that can be opened only once.
+ * @module
+ */
 export type { ObservedWrap } from './bound-wrap.ts';
 export { Wraps, type WrapsOptions } from './wraps.ts';
 export { reduceWrap, type WrapDecision, type WrapEvent } from './reduce-wrap.ts';

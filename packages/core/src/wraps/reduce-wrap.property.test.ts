@@ -20,7 +20,7 @@ const stored: WrapRecord = {
 
 const who = fc.constantFrom('reader', 'writer', 'operator', 'stranger');
 const claimId = fc.constantFrom('c1', 'c2');
-/** Clocks of several replicas: not in order. */
+/** Times in any order, as the clocks of several replicas may show them. */
 const now = fc.integer({ min: 0, max: 1300 });
 const event: fc.Arbitrary<WrapEvent> = fc.oneof(
   fc.record({ do: fc.constant('open' as const), by: who, claimId, bodyHash: fc.uuid(), proof: fc.constant('p'), now }),
@@ -46,7 +46,7 @@ interface Step {
   readonly after: WrapRecord | undefined;
 }
 
-/** One history until the record is purged. */
+/** Applies events in turn until the record is purged, and returns the steps. */
 function historyOf(events: readonly WrapEvent[]): Step[] {
   const steps: Step[] = [];
   let state: WrapRecord | undefined = stored;
@@ -62,8 +62,8 @@ function historyOf(events: readonly WrapEvent[]): Step[] {
 
 const history = fc.array(event, { maxLength: 40 }).map(historyOf);
 
-describe('reduceWrap(), whatever happens in whatever order', () => {
-  test('gives the envelope to one key and claim id, at most eight times', () => {
+describe('reduceWrap() for any sequence of events', () => {
+  test('delivers the envelope to one key and claim id, at most eight times', () => {
     fc.assert(
       fc.property(history, (steps) => {
         const given = steps.flatMap(({ event: each, decision }) =>
@@ -78,7 +78,7 @@ describe('reduceWrap(), whatever happens in whatever order', () => {
     );
   });
 
-  test('fetches the envelope only to deliver it, and deletes it exactly when the wrap ends', () => {
+  test('fetches the envelope only to deliver it, and deletes it exactly when the wrap finishes', () => {
     fc.assert(
       fc.property(history, (steps) => {
         for (const { before, decision, after } of steps) {
@@ -91,7 +91,7 @@ describe('reduceWrap(), whatever happens in whatever order', () => {
     );
   });
 
-  test('never forgets or changes a claim, and every claim lists as many requests as deliveries', () => {
+  test('never drops or replaces a claim, and lists one request for each delivery', () => {
     fc.assert(
       fc.property(history, (steps) => {
         for (const { before, after } of steps) {
@@ -111,7 +111,7 @@ describe('reduceWrap(), whatever happens in whatever order', () => {
     );
   });
 
-  test('never leaves an end but to be purged', () => {
+  test('never leaves a final state, except to be purged', () => {
     fc.assert(
       fc.property(history, (steps) => {
         const left = steps.filter(
@@ -122,7 +122,7 @@ describe('reduceWrap(), whatever happens in whatever order', () => {
     );
   });
 
-  test('tells a stranger the same as if there were nothing, and changes nothing for it', () => {
+  test('gives a stranger the same response as for a missing wrap, and changes nothing', () => {
     fc.assert(
       fc.property(history, event, (steps, each) => {
         fc.pre(each.do !== 'store' && each.do !== 'sweep');
@@ -133,13 +133,16 @@ describe('reduceWrap(), whatever happens in whatever order', () => {
         };
         const state = steps.at(-1)?.after;
         fc.pre(state !== undefined);
-        const [told, absent] = [reduceWrap(state, asStranger), reduceWrap(undefined, asStranger)];
-        expect([told.is, 'code' in told ? told.code : '']).toEqual([absent.is, 'code' in absent ? absent.code : '']);
+        const [existing, absent] = [reduceWrap(state, asStranger), reduceWrap(undefined, asStranger)];
+        expect([existing.is, 'code' in existing ? existing.code : '']).toEqual([
+          absent.is,
+          'code' in absent ? absent.code : '',
+        ]);
       }),
     );
   });
 
-  test('decides again in at most one more step after time had passed', () => {
+  test('needs at most one more decision after a timeout', () => {
     fc.assert(
       fc.property(history, event, (steps, each) => {
         const state = steps.at(-1)?.after;
@@ -151,7 +154,7 @@ describe('reduceWrap(), whatever happens in whatever order', () => {
     );
   });
 
-  test('changes nothing that it is given', () => {
+  test('does not modify its input', () => {
     fc.assert(
       fc.property(history, event, (steps, each) => {
         const state = steps.at(-1)?.after;
@@ -162,7 +165,7 @@ describe('reduceWrap(), whatever happens in whatever order', () => {
     );
   });
 
-  test('makes records that are written in canonical form, and read again as they were', () => {
+  test('produces records that round-trip through canonical JSON', () => {
     fc.assert(
       fc.property(history, (steps) => {
         const records = steps.flatMap(({ after }) => after ?? []);

@@ -44,8 +44,8 @@ const status: WrapEvent = { do: 'status', by: 'writer', now };
 const sweep: WrapEvent = { do: 'sweep', tombstoneSeconds: 100, now };
 const other = { claimId: 'cid-2' } as const;
 
-/** A decision in one word: what a client sees, or the transition. */
-function wordOf(decision: WrapDecision): string {
+/** Summarises a decision as the response that a client sees, or as the transition. */
+function summarize(decision: WrapDecision): string {
   if (decision.is === 'refuse') return decision.code;
   return decision.is === 'change' ? `${decision.act} → ${decision.next?.state ?? 'nothing'}` : decision.is;
 }
@@ -64,7 +64,7 @@ describe('reduceWrap() by state and route', () => {
       answers: ['wrap.open → CLAIMED', 'already_claimed', 'gone', 'gone', 'gone', 'gone'],
     },
     {
-      event: 'open by another than the recipient',
+      event: 'open by someone other than the recipient',
       of: { ...open, by: 'writer' },
       answers: ['not_found', 'not_found', 'not_found', 'not_found', 'not_found', 'not_found'],
     },
@@ -79,7 +79,7 @@ describe('reduceWrap() by state and route', () => {
       answers: ['conflict', 'already_claimed', 'gone', 'gone', 'gone', 'gone'],
     },
     {
-      event: 'acknowledgement by another than the recipient',
+      event: 'acknowledgement by someone other than the recipient',
       of: { ...acknowledge, by: 'writer' },
       answers: ['not_found', 'not_found', 'not_found', 'not_found', 'not_found', 'not_found'],
     },
@@ -151,7 +151,7 @@ describe('reduceWrap() by state and route', () => {
       ],
     },
     {
-      event: 'open, acknowledged before, at the expiry',
+      event: 'open at the expiry',
       of: { ...open, now: 2000 },
       answers: ['wrap.expire → EXPIRED', 'wrap.burn → BURNED', 'gone', 'gone', 'gone', 'gone'],
     },
@@ -191,7 +191,7 @@ describe('reduceWrap() by state and route', () => {
   );
 
   test.each(cells)('$state, $event: $answer', ({ state, of, answer }) => {
-    expect(wordOf(reduceWrap(states[state], of))).toBe(answer);
+    expect(summarize(reduceWrap(states[state], of))).toBe(answer);
   });
 
   test.each([
@@ -202,39 +202,40 @@ describe('reduceWrap() by state and route', () => {
     { event: 'revoking with destroy on everything', of: { ...revoke, mayDestroy: () => true }, answer: 'not_found' },
     { event: 'status', of: status, answer: 'not_found' },
     { event: 'the sweeper', of: { ...sweep, now: 5000 }, answer: 'rest' },
-  ] as const)('nothing there, $event: $answer', ({ of, answer }) => {
-    expect(wordOf(reduceWrap(undefined, of))).toBe(answer);
+  ] as const)('no record, $event: $answer', ({ of, answer }) => {
+    expect(summarize(reduceWrap(undefined, of))).toBe(answer);
   });
 
   test.each([
     { name: 'another writer', record: { ...stored, writer: 'writer-2' } },
     { name: 'another header', record: { ...stored, envelopeHash: 'eh-2' } },
     { name: 'another payload', record: { ...stored, payloadHash: 'ph-2' } },
-  ])('storing under an identifier in use with $name: conflict', ({ record }) => {
-    for (const state of all) expect(wordOf(reduceWrap(states[state], { do: 'store', record, now }))).toBe('conflict');
+  ])('refuses to store under an id that is in use with $name', ({ record }) => {
+    for (const state of all)
+      expect(summarize(reduceWrap(states[state], { do: 'store', record, now }))).toBe('conflict');
   });
 });
 
-describe('reduceWrap() of an open that names a key of the reader', () => {
+describe("reduceWrap() for an open that names the reader's key", () => {
   const named: WrapRecord = { ...stored, slotKeyId: 'enc-1' };
 
   test.each([
-    { name: 'for which the slot is', state: named, enc: 'enc-1', answer: 'wrap.open → CLAIMED' },
-    { name: 'that is not that of the slot', state: named, enc: 'enc-2', answer: 'conflict' },
+    { name: "the slot's key", state: named, enc: 'enc-1', answer: 'wrap.open → CLAIMED' },
+    { name: 'a different key', state: named, enc: 'enc-2', answer: 'conflict' },
     {
-      name: 'where the record does not say for which one the slot is',
+      name: "any key, when the record does not name the slot's key",
       state: stored,
       enc: 'enc-1',
       answer: 'conflict',
     },
     {
-      name: 'not that of the slot, after the claim',
+      name: 'a different key, after the claim',
       state: { ...named, ...states.CLAIMED },
       enc: 'enc-2',
       answer: 'wrap.redeliver → CLAIMED',
     },
   ])('$name: $answer', ({ state, enc, answer }) => {
-    expect(wordOf(reduceWrap(state, { ...open, keyId: enc }))).toBe(answer);
+    expect(summarize(reduceWrap(state, { ...open, keyId: enc }))).toBe(answer);
   });
 });
 
@@ -245,7 +246,7 @@ describe('reduceWrap() transitions', () => {
     return decision;
   };
 
-  test('T0 puts state and envelope', () => {
+  test('storing creates the state and the envelope', () => {
     expect(changeOf(undefined, store)).toEqual({
       is: 'change',
       act: 'wrap.store',
@@ -255,7 +256,7 @@ describe('reduceWrap() transitions', () => {
     });
   });
 
-  test('T1 claims for key and claim id, until now plus the window, and fetches the envelope', () => {
+  test('opening claims the wrap for the key and claim id until the window closes, and fetches the envelope', () => {
     expect(changeOf(stored, open)).toEqual({
       is: 'change',
       act: 'wrap.open',
@@ -278,7 +279,7 @@ describe('reduceWrap() transitions', () => {
     });
   });
 
-  test('T2 adds the body hash and keeps claim, proof, time and window', () => {
+  test('a redelivery adds the body hash and leaves the rest of the claim unchanged', () => {
     expect(changeOf(states.CLAIMED, open)).toEqual({
       is: 'change',
       act: 'wrap.redeliver',
@@ -288,7 +289,7 @@ describe('reduceWrap() transitions', () => {
     });
   });
 
-  test('T2 happens seven times', () => {
+  test('a claim allows seven redeliveries', () => {
     let state: WrapRecord | undefined = stored;
     for (let n = 1; n <= 8; n += 1) {
       state = changeOf(state, open).next;
@@ -297,27 +298,33 @@ describe('reduceWrap() transitions', () => {
     expect(reduceWrap(state, open)).toEqual({ is: 'refuse', code: 'already_claimed', reason: 'delivery_limit' });
   });
 
-  test('T2 needs the key as well as the claim id', () => {
+  test('a redelivery or acknowledgement needs the key as well as the claim id', () => {
     const foreign: WrapRecord = { ...states.CLAIMED, claim: { ...claim, reader: 'somebody-else' } };
-    expect(wordOf(reduceWrap(foreign, open))).toBe('already_claimed');
-    expect(wordOf(reduceWrap(foreign, acknowledge))).toBe('already_claimed');
-    expect(wordOf(reduceWrap({ ...foreign, state: 'OPENED' }, acknowledge))).toBe('gone');
+    expect(summarize(reduceWrap(foreign, open))).toBe('already_claimed');
+    expect(summarize(reduceWrap(foreign, acknowledge))).toBe('already_claimed');
+    expect(summarize(reduceWrap({ ...foreign, state: 'OPENED' }, acknowledge))).toBe('gone');
   });
 
   test.each([
-    { name: 'T3', state: states.CLAIMED, event: acknowledge, s: 'OPENED', then: 'answer' },
-    { name: 'T4 by the sweeper', state: states.CLAIMED, event: { ...sweep, now: 1010 }, s: 'BURNED', then: 'answer' },
+    { name: 'an acknowledgement', state: states.CLAIMED, event: acknowledge, s: 'OPENED', then: 'answer' },
     {
-      name: 'T4 by an access',
+      name: 'burning by the sweeper',
+      state: states.CLAIMED,
+      event: { ...sweep, now: 1010 },
+      s: 'BURNED',
+      then: 'answer',
+    },
+    {
+      name: 'burning by a request',
       state: states.CLAIMED,
       event: { ...open, now: 1010 },
       s: 'BURNED',
       then: 'decide_again',
     },
-    { name: 'T5 by the sweeper', state: stored, event: { ...sweep, now: 2000 }, s: 'EXPIRED', then: 'answer' },
-    { name: 'T5 by an access', state: stored, event: { ...open, now: 2000 }, s: 'EXPIRED', then: 'decide_again' },
-    { name: 'T6', state: stored, event: revoke, s: 'REVOKED', then: 'answer' },
-  ] as const)('$name deletes the envelope and leaves what proves the end', ({ state, event, s, then }) => {
+    { name: 'expiry by the sweeper', state: stored, event: { ...sweep, now: 2000 }, s: 'EXPIRED', then: 'answer' },
+    { name: 'expiry by a request', state: stored, event: { ...open, now: 2000 }, s: 'EXPIRED', then: 'decide_again' },
+    { name: 'a revocation', state: stored, event: revoke, s: 'REVOKED', then: 'answer' },
+  ] as const)('$name deletes the envelope and leaves a tombstone', ({ state, event, s, then }) => {
     const change = changeOf(state, event);
     expect(change).toMatchObject({
       envelope: 'delete',
@@ -328,11 +335,11 @@ describe('reduceWrap() transitions', () => {
     expect(change.next?.claim?.proof).toBe(state.claim?.proof);
   });
 
-  test('T3 keeps the signed acknowledgement beside the signed opening', () => {
+  test('an acknowledgement stores its signed request alongside the signed opening', () => {
     expect(changeOf(states.CLAIMED, acknowledge).next?.claim).toEqual({ ...claim, acknowledgementProof: 'aproof-2' });
   });
 
-  test('T7 deletes the record alone', () => {
+  test('a purge deletes only the state record', () => {
     expect(changeOf(states.OPENED, { ...sweep, now: 2100 })).toEqual({
       is: 'change',
       act: 'wrap.purge',
@@ -342,7 +349,7 @@ describe('reduceWrap() transitions', () => {
     });
   });
 
-  test('refuses to decide on a claimed record without a claim', () => {
+  test('throws for a claimed record without a claim', () => {
     const { claim: _claim, ...damaged } = states.CLAIMED;
     expect(() => reduceWrap(damaged, open)).toThrow('no claim');
   });

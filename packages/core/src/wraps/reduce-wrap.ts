@@ -1,4 +1,8 @@
-/** What an event does to a wrap: the state machine of docs/protocol.md#7-open-once as one pure function. @mutated @module */
+/**
+ * Decides what an event does to a wrap: the state machine of docs/protocol.md#7-open-once, as a pure function.
+ * @module
+ * @mutated
+ */
 import { clockInDoubtReason, limits, type WrapStateName } from '@letterlock/protocol';
 import type { AuditAct } from '../audit/record.ts';
 import type { Claim, WrapRecord } from './wrap-record.ts';
@@ -8,12 +12,12 @@ export type WrapEvent =
   | {
       readonly do: 'open';
       readonly by: string;
-      /** The workload name of a pod that a live binding selects. */
+      /** The recipient name of the caller, if it is a pod that a live binding selects. */
       readonly as?: string | undefined;
       readonly claimId: string;
-      /** A key that the reader has. Default: it opens whatever the slot is for. */
+      /** The id of the reader's encryption key. If it is set, the slot must be encrypted to that key. */
       readonly keyId?: string | undefined;
-      /** Body hash of this request. */
+      /** The hash of this request's body. */
       readonly bodyHash: string;
       readonly proof: string;
       readonly now: number;
@@ -35,19 +39,22 @@ export type WrapEvent =
   | { readonly do: 'sweep'; readonly tombstoneSeconds: number; readonly now: number };
 export type WrapEventOf<N extends WrapEvent['do']> = Extract<WrapEvent, { readonly do: N }>;
 
-/** A transition, to be made by one transaction. */
+/** A state transition, which one transaction must apply. */
 export interface WrapChange {
   readonly is: 'change';
   readonly act: AuditAct;
-  /** Undefined: the record is deleted. */
+  /** The new record, or undefined to delete the record. */
   readonly next: WrapRecord | undefined;
-  /** What happens to the envelope in the same transaction. `fetch`: it must be there, and comes with the answer. */
+  /** What the same transaction does with the envelope. `fetch` requires it to exist, and returns it. */
   readonly envelope: 'create' | 'fetch' | 'delete' | 'leave';
-  /** `decide_again`: time had passed; the event itself is decided on the state that follows. */
+  /**
+   * What follows the change. `decide_again` means that the wrap timed out first, so the event must be decided again on
+   * the new state.
+   */
   readonly then: 'answer' | 'deliver' | 'decide_again';
 }
 export type WrapRefusalCode = 'not_found' | 'conflict' | 'already_claimed' | 'gone' | 'unavailable';
-/** What a caller is shown instead of the record: it is over by the clock, and that is not certain enough to be written down. */
+/** The state to show instead of the stored one, when the wrap has timed out by a clock that is not yet confirmed. */
 interface Shown {
   readonly shown?: WrapRecord;
 }
@@ -59,30 +66,33 @@ export interface WrapRefusal extends Shown {
 interface WrapAnswer extends Shown {
   readonly is: 'answer';
 }
-/** `answer`: nothing is to be changed, and the caller may know the state. `rest`: nothing is due. */
+/**
+ * A decision. `answer` means that nothing changes and the caller may see the state. `rest` means that nothing is due.
+ */
 export type WrapDecision = WrapChange | WrapRefusal | WrapAnswer | { readonly is: 'rest' };
 
-/** No time is certain: the clock is in doubt. */
+/** The value for `certain` while the clock is in doubt. */
 export const noTime = -Infinity;
 
 const answer: WrapDecision = { is: 'answer' };
 const rest: WrapDecision = { is: 'rest' };
 const gone: WrapDecision = refuse('gone', 'gone');
 
-/** State in which there is still something to deliver. */
+/** Returns whether a wrap in this state can still be delivered. */
 export function isLive(state: WrapStateName): boolean {
   return state === 'STORED' || state === 'CLAIMED';
 }
 
 /**
- * Decides one event. Pure; the first matching line of each rule wins.
- * @param certain - the time by which something may be deleted, or `noTime`. Default: that of the event.
+ * Decides what an event does to a wrap. It has no side effects.
+ * @param certain - The time that has certainly passed, or `noTime`. Only this time may cause a deletion. It defaults to
+ * the event's time.
  */
 export function reduceWrap(record: WrapRecord | undefined, event: WrapEvent, certain = event.now): WrapDecision {
-  if (record === undefined) return withoutRecord(event);
+  if (record === undefined) return decideWithoutRecord(event);
   const stranger = refuseStranger(record, event);
   if (stranger !== undefined) return stranger;
-  return endByTime(record, event, certain) ?? decide(record, event, certain);
+  return applyTimeout(record, event, certain) ?? decide(record, event, certain);
 }
 
 function decide(record: WrapRecord, event: WrapEvent, certain: number): WrapDecision {
@@ -94,17 +104,17 @@ type Rules<N extends WrapEvent['do']> = Readonly<Record<WrapStateName, Rule<N>>>
 
 const openRules: Rules<'open'> = {
   STORED: (record, event) => {
-    // Whoever cannot open the slot would burn the wrap for whoever can, such as a newer copy of the same key file.
+    // A reader without the slot's key would burn the wrap for one that has it, such as a newer copy of its key file.
     if (event.keyId !== undefined && event.keyId !== record.slotKeyId) {
       return refuse('conflict', record.slotKeyId === undefined ? 'slot_key_not_noted' : 'slot_for_other_key');
     }
-    return change('wrap.open', claimed(record, event), 'fetch', 'deliver');
+    return change('wrap.open', applyClaim(record, event), 'fetch', 'deliver');
   },
   CLAIMED: (record, event) => {
-    const claim = claimOf(record);
+    const claim = requireClaim(record);
     if (!isHeldBy(claim, event)) return refuse('already_claimed', 'other_claim');
     if (claim.deliveries >= limits.deliveriesPerClaim) return refuse('already_claimed', 'delivery_limit');
-    return change('wrap.redeliver', redelivered(record, claim, event), 'fetch', 'deliver');
+    return change('wrap.redeliver', applyRedelivery(record, claim, event), 'fetch', 'deliver');
   },
   OPENED: () => gone,
   BURNED: () => gone,
@@ -115,24 +125,24 @@ const openRules: Rules<'open'> = {
 const acknowledgeRules: Rules<'acknowledge'> = {
   STORED: () => refuse('conflict', 'not_claimed'),
   CLAIMED: (record, event) => {
-    const claim = claimOf(record);
+    const claim = requireClaim(record);
     if (!isHeldBy(claim, event)) return refuse('already_claimed', 'other_claim');
     const acknowledged: Claim = { ...claim, acknowledgementProof: event.proof };
     return change(
       'wrap.acknowledge',
-      ended({ ...record, claim: acknowledged }, 'OPENED', event.now),
+      buildTombstone({ ...record, claim: acknowledged }, 'OPENED', event.now),
       'delete',
       'answer',
     );
   },
-  OPENED: (record, event) => (isHeldBy(claimOf(record), event) ? answer : gone),
+  OPENED: (record, event) => (isHeldBy(requireClaim(record), event) ? answer : gone),
   BURNED: () => gone,
   EXPIRED: () => gone,
   REVOKED: () => gone,
 };
 
 const revokeRules: Rules<'revoke'> = {
-  STORED: (record, event) => change('wrap.revoke', ended(record, 'REVOKED', event.now), 'delete', 'answer'),
+  STORED: (record, event) => change('wrap.revoke', buildTombstone(record, 'REVOKED', event.now), 'delete', 'answer'),
   CLAIMED: () => refuse('already_claimed', 'other_claim'),
   REVOKED: () => answer,
   OPENED: () => gone,
@@ -152,17 +162,17 @@ const routes: { readonly [N in WrapEvent['do']]: Rule<N> } = {
 
 const purge = change('wrap.purge', undefined, 'leave', 'answer');
 
-function withoutRecord(event: WrapEvent): WrapDecision {
+function decideWithoutRecord(event: WrapEvent): WrapDecision {
   if (event.do === 'store') return change('wrap.store', event.record, 'create', 'answer');
   return event.do === 'sweep' ? rest : refuse('not_found', 'absent');
 }
 
-/** Who may know that this wrap exists; to all others it looks as if it did not. */
+/** Decides who may know that a wrap exists, by event. Everyone else gets the same response as for a missing wrap. */
 const isParty: { readonly [N in WrapEvent['do']]: (record: WrapRecord, event: WrapEventOf<N>) => boolean } = {
   store: () => true,
   open: (record, event) =>
     record.recipient === `k:${event.by}` || (event.as !== undefined && record.recipient === event.as),
-  // Who holds the claim was a recipient when it opened, whatever has become of the binding since.
+  // The holder of the claim was a recipient when it opened the wrap, even if the binding has changed since.
   acknowledge: (record, event) => record.recipient === `k:${event.by}` || record.claim?.reader === event.by,
   revoke: (record, event) => record.writer === event.by || event.mayDestroy(record.path),
   status: (record, event) =>
@@ -175,7 +185,7 @@ function refuseStranger(record: WrapRecord, event: WrapEvent): WrapDecision | un
   return rule(record, event) ? undefined : refuse('not_found', 'not_a_party');
 }
 
-/** The same identifier may be sent again with the same content by the same writer: that is the retry after a lost answer. */
+/** Accepts the same id again only with the same content and writer, which is a retry after a lost response. */
 function storeAgain(record: WrapRecord, { record: sent }: WrapEventOf<'store'>): WrapDecision {
   const isSame =
     record.writer === sent.writer &&
@@ -184,38 +194,46 @@ function storeAgain(record: WrapRecord, { record: sent }: WrapEventOf<'store'>):
   return isSame ? answer : refuse('conflict', 'id_in_use');
 }
 
-/** Ends what is over. An acknowledgement of the right claim may still come late: it tells more than that the window ended. */
-function endByTime(record: WrapRecord, event: WrapEvent, certain: number): WrapDecision | undefined {
-  const end = endOf(record);
+/**
+ * Expires or burns a wrap whose time has run out. A late acknowledgement of the right claim is still accepted, because
+ * "opened" is more informative than "burned".
+ */
+function applyTimeout(record: WrapRecord, event: WrapEvent, certain: number): WrapDecision | undefined {
+  const end = findTimeout(record);
   if (end === undefined || event.now < end.at) return undefined;
-  if (event.do === 'acknowledge' && record.state === 'CLAIMED' && isHeldBy(claimOf(record), event)) return undefined;
+  if (event.do === 'acknowledge' && record.state === 'CLAIMED' && isHeldBy(requireClaim(record), event))
+    return undefined;
   if (certain >= end.at) {
     const then = event.do === 'sweep' ? 'answer' : 'decide_again';
-    return change(end.act, ended(record, end.state, event.now), 'delete', then);
+    return change(end.act, buildTombstone(record, end.state, event.now), 'delete', then);
   }
   if (event.do === 'sweep') return rest;
   if (certain > noTime) {
-    const shown = ended(record, end.state, end.at);
+    const shown = buildTombstone(record, end.state, end.at);
     return { ...(decide(shown, event, certain) as WrapRefusal | WrapAnswer), shown };
   }
-  // Nobody may be told for ever that it is over, and nobody be given what may be: the rest goes by what is stored.
+  // The clock is in doubt, so neither report a timeout as final nor deliver a wrap that may have timed out. Other
+  // events are decided on the stored state.
   return event.do === 'open' ? refuse('unavailable', clockInDoubtReason) : undefined;
 }
 
-/** When time ends it, and how. */
-function endOf(
+/** Returns when a live wrap times out, and the state that it then enters. */
+function findTimeout(
   record: WrapRecord,
 ): { readonly at: number; readonly state: 'EXPIRED' | 'BURNED'; readonly act: AuditAct } | undefined {
   if (record.state === 'STORED') return { at: record.exp, state: 'EXPIRED', act: 'wrap.expire' };
-  return record.state === 'CLAIMED' ? { at: claimOf(record).until, state: 'BURNED', act: 'wrap.burn' } : undefined;
+  return record.state === 'CLAIMED' ? { at: requireClaim(record).until, state: 'BURNED', act: 'wrap.burn' } : undefined;
 }
 
-/** One key *and* one claim id own the delivery: by the key alone, a thief who holds it could join unseen. */
+/**
+ * Returns whether a caller holds the claim. Both key and claim id must match: if the key were enough, a thief with the
+ * key could share the delivery unnoticed.
+ */
 function isHeldBy(claim: Claim, { by, claimId }: { readonly by: string; readonly claimId: string }): boolean {
   return claim.reader === by && claim.claimId === claimId;
 }
 
-function claimed(record: WrapRecord, { by, claimId, bodyHash, proof, now }: WrapEventOf<'open'>): WrapRecord {
+function applyClaim(record: WrapRecord, { by, claimId, bodyHash, proof, now }: WrapEventOf<'open'>): WrapRecord {
   const claim: Claim = {
     at: now,
     bodyHashes: [bodyHash],
@@ -228,7 +246,7 @@ function claimed(record: WrapRecord, { by, claimId, bodyHash, proof, now }: Wrap
   return { ...record, at: now, claim, state: 'CLAIMED' };
 }
 
-function redelivered(record: WrapRecord, claim: Claim, { bodyHash }: WrapEventOf<'open'>): WrapRecord {
+function applyRedelivery(record: WrapRecord, claim: Claim, { bodyHash }: WrapEventOf<'open'>): WrapRecord {
   const { bodyHashes, deliveries } = claim;
   return {
     ...record,
@@ -236,15 +254,16 @@ function redelivered(record: WrapRecord, claim: Claim, { bodyHash }: WrapEventOf
   };
 }
 
-/** The tombstone: what proves how it ended, without what was needed to deliver. */
-function ended(record: WrapRecord, state: WrapStateName, now: number): WrapRecord {
-  const { writerKey: _, ...kept } = record;
-  return { ...kept, at: now, state };
+/** Builds the tombstone, which retains the evidence of how the wrap finished but not what delivery needed. */
+function buildTombstone(record: WrapRecord, state: WrapStateName, now: number): WrapRecord {
+  const { writerKey: _, ...retained } = record;
+  return { ...retained, at: now, state };
 }
 
-/** A claim belongs to every record that was ever claimed; a record without one is damaged. */
-function claimOf(record: WrapRecord): Claim {
-  if (record.claim === undefined) throw new TypeError('Cannot reduce a wrap: the record has no claim');
+/** Returns the claim of a wrap that was claimed. A record without one is corrupt. */
+function requireClaim(record: WrapRecord): Claim {
+  if (record.claim === undefined)
+    throw new TypeError('Cannot process the wrap: its record is in a claimed state but has no claim');
   return record.claim;
 }
 

@@ -1,6 +1,7 @@
 /**
- * Carries one event through: look, decide, change, and after a lost or refused change look again (docs/protocol.md#9-storage). A reply that says so is no proof
- * that something did not happen, and an envelope comes only from the transaction that claimed it.
+ * Runs one event against the store: read, decide, commit, and read again if the commit fails or its response is lost
+ * (docs/protocol.md#9-storage). A failure response does not prove that nothing happened, and an envelope is delivered
+ * only from the transaction that claimed it.
  * @module
  */
 import { integrity } from '@letterlock/crypto';
@@ -19,27 +20,33 @@ import {
   type WrapRefusal,
 } from './reduce-wrap.ts';
 import { envelopePath, openState, stateKey, type SeenWrap, type WrapRecord } from './wrap-record.ts';
-import { transitionOf } from './wrap-transaction.ts';
+import { buildTransition } from './wrap-transaction.ts';
 
-/** Every refused change means that somebody else's came first, and a wrap sees no more than store, claim, redeliveries, end and purge. */
-const maximumChanges = limits.deliveriesPerClaim + 4;
-/** Changes without an answer before the caller is told to try again. */
-const maximumFailures = 2;
+/**
+ * The maximum number of commits to attempt. Each conflict means that another change came first, and a wrap has only so
+ * many: store, claim, redeliveries, finish and purge.
+ */
+const maxChanges = limits.deliveriesPerClaim + 4;
+/** The number of commits without a response after which the caller must retry. */
+const maxFailures = 2;
 
 type WithoutTime<E> = E extends unknown ? Omit<E, 'now'> : never;
-/** An event whose time is that of each decision. */
+/** An event without a time. The clock is read again for each decision. */
 export type TimelessEvent = WithoutTime<WrapEvent>;
 
 export interface WrapTask {
   readonly id: string;
   readonly event: TimelessEvent;
-  /** `read`: look first. Otherwise what is assumed or known already; the change compares it. */
+  /** The state to start from, which the transaction compares, or `read` to read it from the store first. */
   readonly from: 'read' | SeenWrap;
-  /** Instead of looking first: what was there a while ago. Enough to try a change on, which compares it; never to answer by. */
+  /**
+   * A cached state that replaces the first read. It is good enough to attempt a change, because the transaction
+   * compares it, but never to base a response on.
+   */
   readonly recent?: SeenWrap | undefined;
   readonly envelope?: Uint8Array;
   readonly factsOf: (act: AuditAct) => AuditFacts;
-  /** What else the transaction writes when the state becomes this one. Default: nothing. */
+  /** Returns extra operations for the transaction that stores the given state. */
   readonly alongside?: (next: WrapRecord) => readonly Operation[];
 }
 
@@ -47,11 +54,14 @@ export interface WrapParts {
   readonly barrier: Barrier;
   readonly audit: AuditNumbers;
   readonly clock: Pick<Clock, 'nowSeconds' | 'certainSeconds'>;
-  /** Told of every change that this run made. */
+  /** Called for every change that this run applies. */
   readonly onChange?: (before: WrapRecord | undefined, next: WrapRecord | undefined) => void;
 }
 
-/** `answered`: the state is known to the caller. `delivered`: and so is the envelope, from the transaction that claimed it. */
+/**
+ * The result of a run. `answered` gives the caller the wrap's state, and `delivered` adds the envelope from the
+ * transaction that claimed it.
+ */
 export type WrapOutcome =
   | { readonly is: 'answered'; readonly record: WrapRecord; readonly revision: number; readonly isChanged: boolean }
   | { readonly is: 'delivered'; readonly record: WrapRecord; readonly revision: number; readonly envelope: Uint8Array }
@@ -60,30 +70,30 @@ export type WrapOutcome =
 
 export type WrapRun = StoreCalls<WrapOutcome>;
 
-/** The run as a coroutine of store calls, so that the search for counterexamples drives this very code. */
+/** Runs an event as a coroutine of store calls, so that the exhaustive search in the tests can drive this same code. */
 export function* runWrap(task: WrapTask, parts: WrapParts): WrapRun {
   const { id } = task;
   const { barrier } = parts;
   const { recent } = task;
   let isRecent = task.from === 'read' && recent !== undefined;
-  let seen = task.from === 'read' ? (recent ?? (yield* look(id, barrier))) : task.from;
+  let seen = task.from === 'read' ? (recent ?? (yield* readState(id, barrier))) : task.from;
   let isChanged = false;
   let failures = 0;
   let changes = 0;
-  while (changes < maximumChanges) {
+  while (changes < maxChanges) {
     const { clock } = parts;
     const event = { ...task.event, now: clock.nowSeconds() };
     const decision = reduceWrap(seen.record, event, clock.certainSeconds() ?? noTime);
     if (decision.is !== 'change') {
       if (!isRecent) return conclude(decision, seen, isChanged);
-      seen = yield* look(id, barrier);
+      seen = yield* readState(id, barrier);
       isRecent = false;
       continue;
     }
     changes += 1;
     isRecent = false;
     const alongside = decision.next === undefined ? [] : (task.alongside?.(decision.next) ?? []);
-    const transition = transitionOf(barrier, { id, seen, change: decision, envelope: task.envelope, alongside });
+    const transition = buildTransition(barrier, { id, seen, change: decision, envelope: task.envelope, alongside });
     const outcome = yield* committing(parts.audit, [task.factsOf(decision.act)], transition);
     const { isApplied, entries, failure } = outcome;
     if (isApplied) parts.onChange?.(seen.record, decision.next);
@@ -93,17 +103,17 @@ export function* runWrap(task: WrapTask, parts: WrapParts): WrapRun {
       continue;
     }
     const found = openState(barrier, stateKey(barrier, id), outcome.found);
-    // Nobody changed the state, so another compare failed: the envelope is missing.
+    // The state is unchanged, so the other compare must have failed: the envelope is missing.
     if (!isApplied && failure === undefined && found.revision === seen.revision) throw integrity();
     if (isApplied) isChanged = decision.then !== 'decide_again';
     seen = found;
     if (failure !== undefined) failures += 1;
-    if (failures >= maximumFailures) throw failure;
+    if (failures >= maxFailures) throw failure;
   }
   throw new ProblemError('unavailable', { reason: 'too_many_changes' });
 }
 
-function* look(id: string, barrier: Barrier): StoreCalls<SeenWrap> {
+function* readState(id: string, barrier: Barrier): StoreCalls<SeenWrap> {
   const key = stateKey(barrier, id);
   const reply = yield { read: key };
   if (!reply.isAnswered) throw reply.error;
@@ -120,7 +130,7 @@ function afterChange(
   const { record, revision } = seen;
   if (record === undefined) return { is: 'done', isChanged: true };
   if (change.then !== 'deliver') return { is: 'answered', record, revision, isChanged: true };
-  // The transaction demanded it, so this is an adapter that does not keep its word.
+  // The transaction required the envelope to exist, so the store has broken its contract.
   if (entry === undefined) throw integrity();
   return { is: 'delivered', record, revision, envelope: barrier.open(envelopePath(id), entry.value) };
 }

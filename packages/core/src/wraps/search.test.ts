@@ -4,21 +4,21 @@ import type { SearchOptions } from './testing/search-world.ts';
 
 const honest = { reader: 'reader', claimId: 'c1' };
 const none = { opensPerClient: 1, sweeps: 1, losses: 0, crashes: 0 };
-/** Before everything is due, and after. */
+/** One time before anything is due, and one after everything is. */
 const twoTimes = [100, 1000];
-/** And when an early claim's window has ended, but the wrap has not. */
+/** The same times, plus one at which an early claim's window has closed but the wrap has not expired. */
 const threeTimes = [100, 160, 1000];
 
 const cases: readonly ({ readonly name: string } & SearchOptions)[] = [
   {
-    name: 'a thief with the key and a claim id of its own, over a network that loses an answer',
+    name: 'a thief with the key and a different claim id, and one lost response',
     clients: [honest, { reader: 'reader', claimId: 'c2' }],
     ...none,
     losses: 1,
     times: twoTimes,
   },
   {
-    name: 'the same thief, and a replica that crashes',
+    name: 'a thief with the key and a different claim id, and a replica that crashes',
     clients: [honest, { reader: 'reader', claimId: 'c2' }],
     ...none,
     crashes: 1,
@@ -37,7 +37,7 @@ const cases: readonly ({ readonly name: string } & SearchOptions)[] = [
     times: threeTimes,
   },
   {
-    name: 'a thief with the key and a claim id of its own, at replicas that remember an old state',
+    name: 'a thief with the key and a different claim id, at replicas with a stale cache',
     clients: [honest, { reader: 'reader', claimId: 'c2' }],
     ...none,
     losses: 1,
@@ -45,7 +45,7 @@ const cases: readonly ({ readonly name: string } & SearchOptions)[] = [
     replicasRemember: true,
   },
   {
-    name: 'the reader alone, again and again, over a network that loses an answer',
+    name: 'a reader that opens twice, and one lost response',
     clients: [honest],
     ...none,
     opensPerClient: 2,
@@ -53,7 +53,7 @@ const cases: readonly ({ readonly name: string } & SearchOptions)[] = [
     times: twoTimes,
   },
   {
-    name: 'the reader alone, and a network that also loses the answer to the recovery',
+    name: 'a reader whose response and recovery are both lost',
     clients: [honest],
     ...none,
     losses: 2,
@@ -65,7 +65,7 @@ describe('exhaustive search over the production reducer, runs and transactions',
   const allEnds = new Set<string>();
   let allStates = 0;
 
-  test.each(cases)('$name', ({ name, ...options }) => {
+  test.each(cases)('holds the guarantee with $name', ({ name, ...options }) => {
     const { states, violation, ends } = searchWraps(options);
     allStates += states;
     for (const end of ends.keys()) allEnds.add(end);
@@ -73,7 +73,7 @@ describe('exhaustive search over the production reducer, runs and transactions',
     expect(violation).toBeUndefined();
   });
 
-  test('has reached every end that a request can have', () => {
+  test('reaches every possible outcome of a request', () => {
     console.log(`${allStates} states in all`);
     expect([...allEnds].toSorted()).toEqual(
       [
@@ -100,7 +100,7 @@ describe('exhaustive search over the production reducer, runs and transactions',
     );
   });
 
-  test('finds what happens when the store goes back to an earlier state', () => {
+  test('finds a violation when the store is rolled back', () => {
     const { violation } = searchWraps({
       clients: [honest, { reader: 'reader', claimId: 'c2' }],
       ...none,

@@ -26,7 +26,7 @@ async function stateOf(id: string): Promise<string> {
   return verifyReceipt((await world.statusAs(writer, id)).rcpt, publicOf(instanceKey)).st;
 }
 
-/** Pages of one whole pass. */
+/** Sweeps one full pass, and returns the report of each page. */
 async function pass(limit: number, of = world): Promise<SweepReport[]> {
   const reports: SweepReport[] = [];
   do reports.push(await of.wraps.sweep({ limit }));
@@ -35,13 +35,13 @@ async function pass(limit: number, of = world): Promise<SweepReport[]> {
 }
 
 describe('Wraps.sweep()', () => {
-  test('leaves what is not due', async () => {
+  test('leaves a wrap that is not due', async () => {
     const id = await stored();
     expect(await world.wraps.sweep({ limit: 10 })).toEqual({ ...nothing, visited: 1, isPassComplete: true });
     expect(await stateOf(id)).toBe('STORED');
   });
 
-  test('burns, expires, and later purges, each with its audit record and without the envelope', async () => {
+  test('burns, expires and later purges wraps, auditing each step and deleting the envelopes', async () => {
     const claimed = await stored();
     const left = await stored();
     await world.openAs(reader, claimed, makeClaim().request);
@@ -58,11 +58,11 @@ describe('Wraps.sweep()', () => {
     expect(await world.wraps.sweep({ limit: 10 })).toMatchObject({ ...nothing, visited: 0 });
     await expect(world.statusAs(writer, left)).rejects.toMatchObject({ code: 'not_found' });
     const acts = [...world.memory.dump()].length;
-    // Two stored, one opened, one burned, one expired, two purged, one refused status: eight records and nothing else.
+    // Only eight audit records remain: two stores, one open, one burn, one expiry, two purges and one refused status.
     expect(acts).toBe(8);
   });
 
-  test('ends nothing that is over by a clock in doubt, and all of it is there when that is right again', async () => {
+  test('expires nothing while the clock is in doubt, and serves the wraps once it is corrected', async () => {
     const claimed = await stored();
     const left = await stored();
     const claim = makeClaim();
@@ -83,7 +83,7 @@ describe('Wraps.sweep()', () => {
     await world.openAs(reader, left, makeClaim().request);
   });
 
-  test('shows what is over, and leaves it, until that is certain', async () => {
+  test('reports a wrap as expired but retains it until the time is certain', async () => {
     const id = await stored();
     world.clock.certain = world.clock.nowSeconds();
     world.clock.advance(86_400);
@@ -97,7 +97,7 @@ describe('Wraps.sweep()', () => {
     await world.openAs(reader, id, makeClaim().request);
   });
 
-  test('visits no more records than its limit, all of them in one pass, each once', async () => {
+  test('visits each record once per pass, in pages of at most the limit', async () => {
     const ids = await Promise.all(Array.from({ length: 7 }, () => stored()));
     world.clock.advance(86_400);
     const reports = await pass(3);
@@ -109,14 +109,14 @@ describe('Wraps.sweep()', () => {
     for (const id of ids) expect(await stateOf(id)).toBe('EXPIRED');
   });
 
-  test('reads one page and makes no transaction when nothing is due', async () => {
+  test('reads one page and writes nothing when nothing is due', async () => {
     await Promise.all(Array.from({ length: 5 }, () => stored()));
     const before = world.store.calls;
     await world.wraps.sweep({ limit: 3 });
     expect(world.store.calls - before).toBe(1);
   });
 
-  test('goes on past a damaged record and counts it', async () => {
+  test('counts a corrupt record and continues', async () => {
     const ids = await Promise.all(Array.from({ length: 3 }, () => stored()));
     const [moved, bent] = ids.map((id) => world.barrier.keyOf(`wrap/st/${id}`));
     const [entry] = (await world.memory.range({ key: moved! })).entries;
@@ -125,12 +125,12 @@ describe('Wraps.sweep()', () => {
     expect(await world.wraps.sweep({ limit: 10 })).toMatchObject({ visited: 3, expired: 2, damaged: 1 });
   });
 
-  test('does not undo what a reader did while it looked', async () => {
+  test('does not undo an acknowledgement that arrives during the sweep', async () => {
     const id = await stored();
     const claim = makeClaim();
     await world.openAs(reader, id, claim.request);
     world.clock.advance(60);
-    // The page has been read when the acknowledgement, late but of the right claim, comes first.
+    // The late but valid acknowledgement arrives after the page is read and before the sweeper commits.
     const isDelayed = new Promise<void>((resolve) => {
       world.store.choose = ({ transaction }) => {
         if (transaction === undefined) return 'none';
@@ -147,7 +147,7 @@ describe('Wraps.sweep()', () => {
     expect(await stateOf(id)).toBe('OPENED');
   });
 
-  test('begins again at the same page when the store did not answer', async () => {
+  test('repeats the page when the store did not respond', async () => {
     await Promise.all(Array.from({ length: 4 }, () => stored()));
     world.clock.advance(86_400);
     world.store.choose = ({ transaction }) => (transaction === undefined ? 'none' : 'lost');
@@ -157,7 +157,7 @@ describe('Wraps.sweep()', () => {
     expect(reports.reduce((sum, { expired }) => sum + expired, 0)).toBe(4);
   });
 
-  test('settles audit numbers that had no answer', async () => {
+  test('resolves audit records whose outcome is unknown', async () => {
     const wrap = await world.makeWrap();
     world.store.choose = () => 'lost';
     await expect(world.storeAs(writer, wrap)).rejects.toMatchObject({ code: 'unavailable' });
@@ -167,10 +167,10 @@ describe('Wraps.sweep()', () => {
     expect(world.audit.openOutcomes).toBe(0);
   });
 
-  test('refuses to run twice at once', async () => {
+  test('throws when a sweep is already running', async () => {
     await stored();
     const first = world.wraps.sweep({ limit: 10 });
-    await expect(world.wraps.sweep({ limit: 10 })).rejects.toThrow('not ended');
+    await expect(world.wraps.sweep({ limit: 10 })).rejects.toThrow('still running');
     await first;
     await expect(world.wraps.sweep({ limit: 10 })).resolves.toBeDefined();
   });
@@ -193,7 +193,7 @@ describe('Wraps.sweep()', () => {
     expect(restarted.liveWrapsOf(stranger.id)).toBe(1);
   });
 
-  test('counts a wrap that it ends itself as ended', async () => {
+  test('removes a wrap that it expires from the live count', async () => {
     await stored();
     await stored({ exp: world.clock.nowSeconds() + 200_000 });
     world.clock.advance(86_400);

@@ -1,4 +1,7 @@
-/** Ends what is over and forgets what was kept long enough: one bounded page of the store per call. @module */
+/**
+ * Expires and burns wraps that have timed out, and purges old tombstones. Each call handles one page of the store.
+ * @module
+ */
 import { isReservedPath } from '@letterlock/protocol';
 import { factsOfService, type AuditAct } from '../audit/record.ts';
 import type { AuditTrail } from '../audit/audit-trail.ts';
@@ -11,7 +14,7 @@ import { runWrap, type WrapParts } from './run-wrap.ts';
 import { findPlace } from './bound-wrap.ts';
 import { openState, statePrefix, type SeenWrap, type WrapRecord } from './wrap-record.ts';
 
-/** What a visit finds and does. `damaged`: the record could not be opened, which is for an alarm. */
+/** What the sweeper did with a wrap. `damaged` means that its record could not be decrypted, which raises an alert. */
 export type WrapFound = 'burned' | 'expired' | 'purged' | 'damaged';
 
 export interface SweeperOptions extends SealedStore {
@@ -37,9 +40,12 @@ export class Sweeper {
     this.#pass = new LivePass(options.store, options.live, { burned: 0, expired: 0, purged: 0, damaged: 0 });
   }
 
-  /** One page, one call at a time. @throws 'unavailable'; the next call begins at the same page. */
+  /**
+   * Sweeps the next page. Calls must not overlap.
+   * @throws 'unavailable', in which case the next call starts at the same page.
+   */
   async sweep(page: CallOptions & { readonly limit: number }): Promise<SweepReport<WrapFound>> {
-    if (this.#isRunning) throw new TypeError('Cannot sweep: the last call has not ended');
+    if (this.#isRunning) throw new TypeError('Cannot sweep: the previous sweep is still running');
     this.#isRunning = true;
     try {
       const { store, barrier, audit } = this.#options;
@@ -50,8 +56,8 @@ export class Sweeper {
     }
   }
 
-  /** A path whose wrap is no more has none, unless another was stored for it since. */
-  async #forgetPlace({ id, path }: WrapRecord, call: CallOptions): Promise<void> {
+  /** Deletes the pointer from a path to a purged wrap, unless it already points to a newer wrap. */
+  async #deletePlace({ id, path }: WrapRecord, call: CallOptions): Promise<void> {
     const { value: place, unchanged } = await findPlace(this.#options, path);
     if (place?.id !== id) return;
     await this.#options.store.transact({ compare: [unchanged], then: [{ do: 'delete', key: unchanged.key }] }, call);
@@ -80,7 +86,7 @@ export class Sweeper {
     } as const;
     const outcome = await makeCalls(store, runWrap(task, parts), call);
     const isChanged = (outcome.is === 'answered' || outcome.is === 'done') && outcome.isChanged;
-    if (isChanged && act === 'wrap.purge' && isReservedPath(record.path)) await this.#forgetPlace(record, call);
+    if (isChanged && act === 'wrap.purge' && isReservedPath(record.path)) await this.#deletePlace(record, call);
     return isChanged && act !== undefined ? counters[act] : undefined;
   }
 }

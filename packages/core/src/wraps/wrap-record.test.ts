@@ -52,12 +52,12 @@ test.each([
     record: opened,
     text: '{"at":5,"claim":{"aproof":"a","at":4,"bhs":["b","c"],"cid":"d","kid":"r","n":2,"proof":"o","until":64},"eh":"eh","exp":2,"id":"i","path":"p","ph":"ph","rcp":"k:r","s":"OPENED","v":1,"win":60,"wrt":"w"}',
   },
-])('a wrap that is $name has one stored form', ({ record, text }) => {
+])('a wrap that is $name round-trips through its exact stored form', ({ record, text }) => {
   expect(writeRecord(record)).toBe(text);
   expect(readRecord(text)).toEqual(record);
 });
 
-test('a record of another version is not read', () => {
+test('rejects a record with an unknown version', () => {
   expect(() => readRecord(writeRecord(stored).replace('"v":1', '"v":2'))).toThrow(
     expect.objectContaining({ code: 'internal', reason: 'storage_integrity' }),
   );

@@ -1,4 +1,8 @@
-/** The transaction of a transition (docs/protocol.md#7-open-once): state, envelope and audit record change together or not at all. @module */
+/**
+ * Builds the transaction for a wrap's state transition (docs/protocol.md#7-open-once). The state, the envelope and the
+ * audit record change together or not at all.
+ * @module
+ */
 import { isReservedPath } from '@letterlock/protocol';
 import type { Change } from '../audit/commit-change.ts';
 import type { Barrier, Compare, Operation } from '../store/store.ts';
@@ -8,16 +12,16 @@ import { envelopePath, putState, stateKey, type SeenWrap } from './wrap-record.t
 
 export interface Transition {
   readonly id: string;
-  /** What the decision was made on. */
+  /** The state on which the decision was based. */
   readonly seen: SeenWrap;
   readonly change: WrapChange;
-  /** The envelope's bytes, for `create`. */
+  /** The envelope's bytes, which only `create` needs. */
   readonly envelope: Uint8Array | undefined;
   readonly alongside: readonly Operation[];
 }
 
-/** With `fetch` the envelope's entry comes with the outcome. */
-export function transitionOf(barrier: Barrier, transition: Transition): Change {
+/** Builds the change that applies a transition. For `fetch`, the change's outcome includes the envelope. */
+export function buildTransition(barrier: Barrier, transition: Transition): Change {
   const { id, seen, change } = transition;
   const { next } = change;
   const key = stateKey(barrier, id);
@@ -26,7 +30,7 @@ export function transitionOf(barrier: Barrier, transition: Transition): Change {
   const envelope = envelopeOperation(barrier, transition);
   if (envelope !== undefined) then.push(envelope);
   if (envelope?.do === 'get') compare.push({ key: envelope.key, field: 'create', is: '>', revision: 0 });
-  // What is stored for a binding is found by its path; every other wrap by its id alone.
+  // A binding's wrap is looked up by its path. Every other wrap is found only by its id.
   if (envelope?.do === 'put' && next !== undefined && isReservedPath(next.path)) then.push(putPlace(barrier, next));
   then.push(...transition.alongside);
   return { compare, then, readOtherwise: key };

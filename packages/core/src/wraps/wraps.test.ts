@@ -34,7 +34,7 @@ beforeEach(async () => {
   wrap = await world.makeWrap();
 });
 
-/** All audit records, in the order of their numbers. */
+/** Returns all audit records in sequence order. */
 function auditRecords(of: WrapWorld = world): AuditRecord[] {
   const records: AuditRecord[] = [];
   const entries = new Map([...of.memory.dump()].map((entry) => [entry.key, entry.value]));
@@ -46,7 +46,7 @@ function auditRecords(of: WrapWorld = world): AuditRecord[] {
   return records;
 }
 
-async function failureOf(work: Promise<unknown>): Promise<{ readonly members: Record<string, unknown> }> {
+async function captureFailure(work: Promise<unknown>): Promise<{ readonly members: Record<string, unknown> }> {
   try {
     await work;
   } catch (error) {
@@ -60,7 +60,7 @@ function receiptIn(failure: { readonly members: Record<string, unknown> }) {
 }
 
 describe('Wraps.store()', () => {
-  test('answers with a receipt of this envelope, bound to the request', async () => {
+  test('returns a receipt for the envelope, bound to the request', async () => {
     const caller = callerFor(writer);
     const { created, rcpt } = await world.storeAs(writer, wrap, caller);
     expect(created).toBe(true);
@@ -75,7 +75,7 @@ describe('Wraps.store()', () => {
     });
   });
 
-  test('leaves the nonce out of the receipt by mTLS', async () => {
+  test('omits the nonce from the receipt for an mTLS caller', async () => {
     const { rcpt } = await world.storeAs(writer, wrap, byMtls);
     expect(verifyReceipt(rcpt, verifying).nonce).toBeUndefined();
   });
@@ -85,7 +85,7 @@ describe('Wraps.store()', () => {
     expect(world.store.calls).toBe(1);
   });
 
-  test('keeps neither content nor path nor identities in clear', async () => {
+  test('stores no content, path or identity in plaintext', async () => {
     await world.storeAs(writer, wrap);
     const bytes = Buffer.concat([...world.memory.dump()].flatMap(({ key, value }) => [Buffer.from(key), value]));
     for (const text of ['team-a', 'password', 'hunter2', wrap.id, writer.id, reader.id, wrap.envelope.hdr]) {
@@ -93,7 +93,7 @@ describe('Wraps.store()', () => {
     }
   });
 
-  test('of the same envelope again is not created, and has a fresh receipt', async () => {
+  test('returns a new receipt without creating a wrap when the same envelope is stored again', async () => {
     const first = await world.storeAs(writer, wrap);
     const caller = callerFor(writer);
     const again = await world.storeAs(writer, wrap, caller);
@@ -106,7 +106,7 @@ describe('Wraps.store()', () => {
     expect(world.wraps.liveWrapsOf(writer.id)).toBe(1);
   });
 
-  test('of the same envelope after its end tells the end and stores nothing', async () => {
+  test('reports the final state and stores nothing when a revoked envelope is stored again', async () => {
     await world.storeAs(writer, wrap);
     await world.revokeAs(writer, wrap.id);
     const { rcpt } = await world.storeAs(writer, wrap);
@@ -114,7 +114,7 @@ describe('Wraps.store()', () => {
     await expect(world.openAs(reader, wrap.id, makeClaim().request)).rejects.toThrow(code('gone'));
   });
 
-  test('of other content under the same id is a conflict', async () => {
+  test('throws a conflict for different content under the same id', async () => {
     await world.storeAs(writer, wrap);
     const other = await world.makeWrap({ id: wrap.id }, { content: 'another' });
     await expect(world.storeAs(writer, other)).rejects.toThrow(
@@ -122,7 +122,7 @@ describe('Wraps.store()', () => {
     );
   });
 
-  test('by another writer under the same id is a conflict', async () => {
+  test('throws a conflict for a different writer under the same id', async () => {
     await world.storeAs(writer, wrap);
     const other = await world.makeWrap({ id: wrap.id }, { by: stranger });
     await expect(world.storeAs(stranger, other)).rejects.toThrow(code('conflict'));
@@ -147,7 +147,7 @@ describe('Wraps.store()', () => {
     await expect(world.storeAs(writer, await world.makeWrap({ iat: 1_790_000_000 + seconds }))).resolves.toBeDefined();
   });
 
-  test('refuses kind kv and stream for now', async () => {
+  test('refuses envelopes of kind kv and streamed envelopes', async () => {
     const header = { ...wrap.read.header, kind: 'kv' as const };
     const kv = { ...wrap, read: { ...wrap.read, header } };
     await expect(world.storeAs(writer, kv)).rejects.toThrow(code('bad_envelope', { reason: 'kind_not_served' }));
@@ -167,7 +167,7 @@ describe('Wraps.store()', () => {
       { act: 'wrap.store', id: foreign.id, path: foreign.read.header.path, writer: stranger.id },
       callerFor(stranger),
     );
-    // As if the policy had let it pass for another caller.
+    // Simulate a policy that wrongly authorized another caller.
     const passed = { ...permitted, caller: callerFor(writer) };
     await expect(world.wraps.store(passed, canonicalBytes(foreign.envelope), foreign.read)).rejects.toThrow(
       code('bad_envelope', { reason: 'writer_is_not_caller' }),
@@ -228,7 +228,7 @@ describe('Wraps.store()', () => {
       await expect(world.storeAs(stranger, await world.makeWrap({}, { by: stranger }))).resolves.toBeDefined();
     });
 
-    test('refuses a wrap for which the writer has no bytes left, until another has ended', async () => {
+    test("refuses a wrap that exceeds the writer's byte quota until another is revoked", async () => {
       const next = await world.makeWrap();
       const [first, second] = [wrap, next].map(({ envelope }) => canonicalBytes(envelope).length);
       world = new WrapWorld({ liveBytesPerIdentity: first! + second! - 1 });
@@ -238,13 +238,13 @@ describe('Wraps.store()', () => {
       await expect(world.storeAs(writer, next)).resolves.toMatchObject({ created: true });
     });
 
-    test('holds against requests that run at once', async () => {
+    test('holds under concurrent requests', async () => {
       const wraps = await Promise.all(Array.from({ length: 10 }, () => world.makeWrap()));
       const outcomes = await Promise.allSettled(wraps.map((each) => world.storeAs(writer, each)));
       expect(outcomes.filter(({ status }) => status === 'fulfilled')).toHaveLength(2);
     });
 
-    test('still answers the retry of what is stored', async () => {
+    test('still accepts a retry of a stored wrap when it is full', async () => {
       await world.storeAs(writer, wrap);
       await world.storeAs(writer, await world.makeWrap());
       await expect(world.storeAs(writer, wrap)).resolves.toMatchObject({ created: false });
@@ -294,7 +294,7 @@ describe('Wraps.open()', () => {
 
   beforeEach(() => world.storeAs(writer, wrap));
 
-  test('gives what the reader can open, to its fresh key', async () => {
+  test("delivers the content to the reader's new delivery key", async () => {
     const caller = callerFor(reader);
     const answer = await world.openAs(reader, wrap.id, claim.request, caller);
     const opened = await read(answer, { nonce: caller.nonce, sentBodyHashes: [caller.bodyHash] });
@@ -303,7 +303,7 @@ describe('Wraps.open()', () => {
     expect(opened.delivery.until).toBe(world.clock.nowSeconds() + 60);
   });
 
-  test('gives it by mTLS to the registered key', async () => {
+  test('delivers to the registered key for an mTLS caller', async () => {
     const caller = callerFor(reader, byMtls);
     const answer = await world.openAs(reader, wrap.id, { cid: claim.cid }, caller);
     const opened = await read(answer, { sentBodyHashes: [caller.bodyHash] }, reader.enc);
@@ -312,31 +312,31 @@ describe('Wraps.open()', () => {
     expect(await world.statusAs(writer, wrap.id)).toMatchObject({ proof: 'mtls' });
   });
 
-  test('finds the registered key when the caller comes without its keyset', async () => {
+  test('looks up the registered key when the caller has no keyset', async () => {
     const caller = callerFor(reader, { ...byMtls, keyset: undefined });
     const answer = await world.openAs(reader, wrap.id, { cid: claim.cid }, caller);
     await expect(read(answer, { sentBodyHashes: [caller.bodyHash] }, reader.enc)).resolves.toBeDefined();
   });
 
   test.each([
-    { name: 'as it is stored', isOld: false },
-    { name: 'whose record is from a release that did not note the key', isOld: true },
+    { name: 'with a current record', isOld: false },
+    { name: 'whose record is from a release that did not store the key id', isOld: true },
   ])('refuses a key that the slot is not for, and claims nothing: a wrap $name', async ({ isOld }) => {
     if (isOld) await forgetSlotKey(world, wrap.id);
     const enc = makeParty().enc.thumbprint;
 
     await expect(world.openAs(reader, wrap.id, { ...claim.request, enc })).rejects.toThrow(
-      code('conflict', { detail: 'The wrap is for another key than enc names; it was not claimed' }),
+      code('conflict', { detail: 'The wrap is encrypted for a different key from the one in enc; it was not claimed' }),
     );
 
-    const { rcpt, ...told } = await world.statusAs(reader, wrap.id);
+    const { rcpt, ...status } = await world.statusAs(reader, wrap.id);
     expect(verifyReceipt(rcpt, verifying).st).toBe('STORED');
-    expect(told).toMatchObject({ enc: reader.enc.thumbprint, wrt: writer.id });
+    expect(status).toMatchObject({ enc: reader.enc.thumbprint, wrt: writer.id });
     const { dlv } = await world.openAs(reader, wrap.id, { ...claim.request, enc: reader.enc.thumbprint });
     expect(delivered({ dlv })).toHaveLength(1);
   });
 
-  test('refuses rpk by mTLS, and claims nothing', async () => {
+  test('refuses a delivery key (rpk) from an mTLS caller, and claims nothing', async () => {
     await expect(world.openAs(reader, wrap.id, claim.request, byMtls)).rejects.toThrow(
       code('bad_encoding', { reason: 'rpk_by_mtls' }),
     );
@@ -344,26 +344,26 @@ describe('Wraps.open()', () => {
   });
 
   test.each([
-    { name: 'of another kind', rpk: generateSigningKey('Ed25519').jwk, reason: 'key_use' },
-    { name: 'P-384', rpk: generateOpeningKey('P-384').jwk, reason: 'rpk_kind' },
+    { name: 'of a signing key type', rpk: generateSigningKey('Ed25519').jwk, reason: 'key_use' },
+    { name: 'on P-384', rpk: generateOpeningKey('P-384').jwk, reason: 'rpk_kind' },
     {
-      name: 'that is no point',
+      name: 'that is not a curve point',
       rpk: { ...generateOpeningKey().jwk, x: generateOpeningKey().jwk.kty },
       reason: 'key_form',
     },
-  ])('refuses rpk $name, and claims nothing', async ({ rpk }) => {
+  ])('refuses a delivery key $name, and claims nothing', async ({ rpk }) => {
     await expect(world.openAs(reader, wrap.id, { cid: claim.cid, rpk: { ...rpk } })).rejects.toThrow(code('bad_key'));
     expect((await world.statusAs(writer, wrap.id)).proof).toBeUndefined();
   });
 
-  test('accepts an X25519 rpk', async () => {
+  test('accepts an X25519 delivery key', async () => {
     const key = generateOpeningKey('X25519');
     const caller = callerFor(reader);
     const answer = await world.openAs(reader, wrap.id, { cid: claim.cid, rpk: { ...key.jwk } }, caller);
     await expect(read(answer, { nonce: caller.nonce, sentBodyHashes: [caller.bodyHash] }, key)).resolves.toBeDefined();
   });
 
-  test('needs one transaction where the wrap was stored, and a read before it elsewhere', async () => {
+  test('needs one transaction at the replica that stored the wrap, and an extra read elsewhere', async () => {
     const before = world.store.calls;
     await world.openAs(reader, wrap.id, claim.request);
     expect(world.store.calls - before).toBe(1);
@@ -371,11 +371,11 @@ describe('Wraps.open()', () => {
     expect(world.store.calls - before).toBe(3);
   });
 
-  test('refuses by what is stored, not by what is remembered', async () => {
+  test('bases a refusal on the stored state, not the cached one', async () => {
     await world.openAs(reader, wrap.id, claim.request);
     const elsewhere = world.replica('BBBBBBBBBBB');
     const other = makeClaim();
-    // Remembered here: claimed by the first.
+    // This replica's cache still shows the wrap as claimed.
     await world.acknowledgeAs(reader, wrap.id, { cid: claim.cid }, {}, elsewhere);
     await expect(world.openAs(reader, wrap.id, other.request)).rejects.toMatchObject({
       code: 'gone',
@@ -383,12 +383,12 @@ describe('Wraps.open()', () => {
     });
   });
 
-  test('does not deliver what was taken back at another replica', async () => {
+  test('does not deliver a wrap that was revoked at another replica', async () => {
     await world.revokeAs(writer, wrap.id, {}, world.replica('BBBBBBBBBBB'));
     await expect(world.openAs(reader, wrap.id, claim.request)).rejects.toMatchObject({ code: 'gone' });
   });
 
-  test('delivers again to the same claim, eight times in all, and tells every request of it', async () => {
+  test('delivers up to eight times to the same claim, and lists every request', async () => {
     const hashes: string[] = [];
     for (let n = 1; n <= 8; n += 1) {
       const caller = callerFor(reader);
@@ -397,7 +397,7 @@ describe('Wraps.open()', () => {
       const { delivery } = await read(answer, { nonce: caller.nonce, sentBodyHashes: hashes });
       expect(delivery).toMatchObject({ n, bhs: hashes });
     }
-    const failure = await failureOf(world.openAs(reader, wrap.id, claim.request));
+    const failure = await captureFailure(world.openAs(reader, wrap.id, claim.request));
     expect(failure).toMatchObject({ code: 'already_claimed', reason: 'delivery_limit' });
   });
 
@@ -426,48 +426,48 @@ describe('Wraps.open()', () => {
     const at = world.clock.nowSeconds();
     world.clock.advance(10);
     const caller = callerFor(reader);
-    const failure = await failureOf(world.openAs(reader, wrap.id, makeClaim().request, caller));
+    const failure = await captureFailure(world.openAs(reader, wrap.id, makeClaim().request, caller));
     expect(failure).toMatchObject({ code: 'already_claimed', members: { st: 'CLAIMED', at } });
     expect(Object.keys(failure.members).toSorted()).toEqual(['at', 'rcpt', 'st']);
     expect(receiptIn(failure)).toMatchObject({ st: 'CLAIMED', at, id: wrap.id, nonce: caller.nonce });
   });
 
-  test('after the acknowledgement tells who opened it, with its signed request', async () => {
+  test('reports who opened an acknowledged wrap, with the signed request', async () => {
     const theirs = callerFor(reader);
     await world.openAs(reader, wrap.id, claim.request, theirs);
     await world.acknowledgeAs(reader, wrap.id, { cid: claim.cid });
-    const failure = await failureOf(world.openAs(reader, wrap.id, claim.request));
+    const failure = await captureFailure(world.openAs(reader, wrap.id, claim.request));
     expect(failure).toMatchObject({ code: 'gone', members: { st: 'OPENED', kid: reader.id, proof: theirs.proof } });
     expect(receiptIn(failure).st).toBe('OPENED');
   });
 
-  test('after the window burns it, even for the same claim, and nobody is given it again', async () => {
+  test('burns the wrap after the window, even for the same claim, and never delivers it again', async () => {
     await world.openAs(reader, wrap.id, claim.request);
     world.clock.advance(60);
-    const failure = await failureOf(world.openAs(reader, wrap.id, claim.request));
+    const failure = await captureFailure(world.openAs(reader, wrap.id, claim.request));
     expect(failure).toMatchObject({ code: 'gone', members: { st: 'BURNED', kid: reader.id } });
     expect(auditRecords().map(({ act, who }) => `${act} ${who}`)).toContain('wrap.burn service');
     world.clock.step(-120);
     await expect(world.openAs(reader, wrap.id, claim.request)).rejects.toThrow(code('gone'));
   });
 
-  test('after the expiry says so, without a reader', async () => {
+  test('reports an expired wrap without naming a reader', async () => {
     world.clock.advance(86_400);
-    const failure = await failureOf(world.openAs(reader, wrap.id, claim.request));
+    const failure = await captureFailure(world.openAs(reader, wrap.id, claim.request));
     expect(failure).toMatchObject({ code: 'gone', members: { st: 'EXPIRED' } });
     expect(failure.members).not.toHaveProperty('kid');
     expect(failure.members).not.toHaveProperty('proof');
   });
 
-  test('an unknown id and a foreign wrap look alike, and change nothing', async () => {
-    const unknown = await failureOf(world.openAs(stranger, 'AAAAAAAAAAAAAAAAAAAAAA', claim.request));
-    const foreign = await failureOf(world.openAs(stranger, wrap.id, claim.request));
+  test("responds identically to an unknown id and to someone else's wrap, and changes nothing", async () => {
+    const unknown = await captureFailure(world.openAs(stranger, 'AAAAAAAAAAAAAAAAAAAAAA', claim.request));
+    const foreign = await captureFailure(world.openAs(stranger, wrap.id, claim.request));
     expect(unknown).toMatchObject({ code: 'not_found', members: {}, detail: undefined });
     expect(foreign).toMatchObject({ code: 'not_found', members: {}, detail: undefined });
     expect(verifyReceipt((await world.statusAs(writer, wrap.id)).rcpt, verifying).st).toBe('STORED');
   });
 
-  test('an identity that took the reader’s encryption key into its own keyset gets nothing', async () => {
+  test("gives nothing to an identity that copied the reader's encryption key into its keyset", async () => {
     const squatter = makeParty({ enc: reader.enc });
     world.keysets.set(squatter.id, squatter.keyset);
     expect(squatter.keyset.enc.thumbprint).toBe(reader.keyset.enc.thumbprint);
@@ -481,7 +481,7 @@ describe('Wraps.open()', () => {
     await expect(world.openAs(reader, wrap.id, claim.request)).resolves.toBeDefined();
   });
 
-  test('an envelope that vanished from the store is damage, not an opening', async () => {
+  test('reports a missing envelope as corruption, and does not claim the wrap', async () => {
     await world.store.transact({
       compare: [],
       then: [{ do: 'delete', key: world.barrier.keyOf(`wrap/env/${wrap.id}`) }],
@@ -492,7 +492,7 @@ describe('Wraps.open()', () => {
     expect(verifyReceipt((await world.statusAs(writer, wrap.id)).rcpt, verifying).st).toBe('STORED');
   });
 
-  test('another wrap’s state in its place is damage', async () => {
+  test("reports corruption when the state was replaced with another wrap's", async () => {
     const other = await world.makeWrap();
     await world.storeAs(writer, other);
     const [from, to] = [other.id, wrap.id].map((id) => world.barrier.keyOf(`wrap/st/${id}`));
@@ -501,7 +501,7 @@ describe('Wraps.open()', () => {
     await expect(world.openAs(reader, wrap.id, claim.request)).rejects.toThrow(code('internal'));
   });
 
-  test('another wrap’s envelope in its place is damage', async () => {
+  test("reports corruption when the envelope was replaced with another wrap's", async () => {
     const other = await world.makeWrap();
     await world.storeAs(writer, other);
     const [from, to] = [other.id, wrap.id].map((id) => world.barrier.keyOf(`wrap/env/${id}`));
@@ -511,14 +511,14 @@ describe('Wraps.open()', () => {
   });
 });
 
-/** Stores the state of a wrap as releases did that did not note its slot's key; another replica than this one did that. */
+/** Rewrites a wrap's state without the slot's key id, as a replica of an earlier release would have stored it. */
 async function forgetSlotKey({ memory, barrier }: WrapWorld, id: string): Promise<void> {
   const key = stateKey(barrier, id);
   const { slotKeyId: _, ...old } = openState(barrier, key, (await memory.range({ key })).entries[0]).record!;
   await memory.transact({ compare: [], then: [putState(barrier, old)] });
 }
 
-/** Body hashes that a delivery names. */
+/** Returns the body hashes that a delivery lists. */
 function delivered(answer: { readonly dlv: string }): string[] {
   const payload = Buffer.from(answer.dlv.split('.')[1]!, 'base64url').toString('utf8');
   return (JSON.parse(payload) as { bhs: string[] }).bhs;
@@ -531,7 +531,7 @@ describe('Wraps.acknowledge()', () => {
     await world.openAs(reader, wrap.id, claim.request);
   });
 
-  test('deletes the envelope, keeps the signed acknowledgement, answers with a receipt', async () => {
+  test('deletes the envelope, stores the signed acknowledgement and returns a receipt', async () => {
     world.clock.advance(5);
     const caller = callerFor(reader);
     const { rcpt } = await world.acknowledgeAs(reader, wrap.id, { cid: claim.cid }, caller);
@@ -545,7 +545,7 @@ describe('Wraps.acknowledge()', () => {
     expect((await world.statusAs(writer, wrap.id)).aproof).toBe(caller.proof);
   });
 
-  test('needs one transaction where the wrap was opened', async () => {
+  test('needs one transaction at the replica that opened the wrap', async () => {
     const before = world.store.calls;
     await world.acknowledgeAs(reader, wrap.id, { cid: claim.cid });
     expect(world.store.calls - before).toBe(1);
@@ -557,7 +557,7 @@ describe('Wraps.acknowledge()', () => {
     expect(world.store.calls - before).toBe(2);
   });
 
-  test('of what was opened at another replica is not refused by what is remembered here', async () => {
+  test('succeeds despite a stale cache when another replica opened the wrap', async () => {
     const stored = await world.makeWrap();
     await world.storeAs(writer, stored);
     await world.openAs(reader, stored.id, claim.request, {}, world.replica('BBBBBBBBBBB'));
@@ -565,20 +565,20 @@ describe('Wraps.acknowledge()', () => {
     expect(verifyReceipt(rcpt, verifying).st).toBe('OPENED');
   });
 
-  test('again by the same claim is answered and changes nothing', async () => {
+  test('accepts a repeat from the same claim and changes nothing', async () => {
     const first = verifyReceipt((await world.acknowledgeAs(reader, wrap.id, { cid: claim.cid })).rcpt, verifying);
     world.clock.advance(5);
     const again = verifyReceipt((await world.acknowledgeAs(reader, wrap.id, { cid: claim.cid })).rcpt, verifying);
     expect(again).toMatchObject({ st: 'OPENED', at: first.at, rev: first.rev });
   });
 
-  test('with another claim id is refused and leaves the claim alone', async () => {
+  test('refuses a different claim id and leaves the claim unchanged', async () => {
     const { cid } = makeClaim();
     await expect(world.acknowledgeAs(reader, wrap.id, { cid })).rejects.toThrow(code('already_claimed'));
     await expect(world.openAs(reader, wrap.id, claim.request)).resolves.toBeDefined();
   });
 
-  test('before any opening is a conflict', async () => {
+  test('throws a conflict for a wrap that was never opened', async () => {
     const unopened = await world.makeWrap();
     await world.storeAs(writer, unopened);
     await expect(world.acknowledgeAs(reader, unopened.id, { cid: claim.cid })).rejects.toThrow(
@@ -586,7 +586,7 @@ describe('Wraps.acknowledge()', () => {
     );
   });
 
-  test('by the writer is not found', async () => {
+  test('throws not_found for the writer', async () => {
     await expect(world.acknowledgeAs(writer, wrap.id, { cid: claim.cid })).rejects.toThrow(code('not_found'));
   });
 });
@@ -594,18 +594,18 @@ describe('Wraps.acknowledge()', () => {
 describe('Wraps.revoke()', () => {
   beforeEach(() => world.storeAs(writer, wrap));
 
-  test('takes an unopened wrap back, once and again', async () => {
+  test('revokes an unopened wrap, and accepts a repeat', async () => {
     const first = verifyReceipt((await world.revokeAs(writer, wrap.id)).rcpt, verifying);
     expect(first.st).toBe('REVOKED');
     expect(verifyReceipt((await world.revokeAs(writer, wrap.id)).rcpt, verifying).rev).toBe(first.rev);
-    const failure = await failureOf(world.openAs(reader, wrap.id, makeClaim().request));
+    const failure = await captureFailure(world.openAs(reader, wrap.id, makeClaim().request));
     expect(failure).toMatchObject({ code: 'gone', members: { st: 'REVOKED' } });
   });
 
-  test('by a holder of destroy on the path works, and shows nothing that only parties may see', async () => {
+  test('works for a caller with `destroy` on the path, without revealing the reader', async () => {
     await world.openAs(reader, wrap.id, makeClaim().request);
     world.clock.advance(60);
-    const failure = await failureOf(world.revokeAs(stranger, wrap.id, { mayDestroy: true }));
+    const failure = await captureFailure(world.revokeAs(stranger, wrap.id, { mayDestroy: true }));
     expect(failure).toMatchObject({ code: 'gone', members: { st: 'BURNED' } });
     expect(failure.members).not.toHaveProperty('kid');
     expect(failure.members).not.toHaveProperty('proof');
@@ -614,7 +614,7 @@ describe('Wraps.revoke()', () => {
     await expect(world.revokeAs(stranger, other.id, { mayDestroy: true })).resolves.toBeDefined();
   });
 
-  test('by a holder of destroy on another path is not found', async () => {
+  test('throws not_found for a caller with `destroy` on another path', async () => {
     const elsewhere = await world.makeWrap({ path: 'team-b/db' });
     const permitted = world.permit<'wrap.revoke'>({ act: 'wrap.revoke', id: elsewhere.id }, callerFor(stranger), [
       'destroy',
@@ -632,11 +632,11 @@ describe('Wraps.revoke()', () => {
   test.each([
     { name: 'the recipient', party: reader },
     { name: 'a stranger', party: stranger },
-  ])('by $name is not found', async ({ party }) => {
+  ])('throws not_found for $name', async ({ party }) => {
     await expect(world.revokeAs(party, wrap.id)).rejects.toThrow(code('not_found'));
   });
 
-  test('of a claimed wrap is refused: it may have been read', async () => {
+  test('refuses a claimed wrap, which may already have been read', async () => {
     await world.openAs(reader, wrap.id, makeClaim().request);
     await expect(world.revokeAs(writer, wrap.id)).rejects.toThrow(
       code('already_claimed', { members: expect.objectContaining({ st: 'CLAIMED' }) }),
@@ -651,7 +651,7 @@ describe('Wraps.status()', () => {
   test.each([
     { name: 'writer', party: writer },
     { name: 'recipient', party: reader },
-  ])('tells the $name state and evidence as they come', async ({ party }) => {
+  ])('returns the state and evidence to the $name at each stage', async ({ party }) => {
     const stateOf = async () => {
       const { rcpt, ...evidence } = await world.statusAs(party, wrap.id);
       return { st: verifyReceipt(rcpt, verifying).st, ...evidence };
@@ -675,14 +675,14 @@ describe('Wraps.status()', () => {
     });
   });
 
-  test('shows neither claim id nor content while it is claimed', async () => {
+  test('reveals neither the claim id nor the content of a claimed wrap', async () => {
     await world.openAs(reader, wrap.id, claim.request);
     const shown = [
       await world.statusAs(reader, wrap.id),
       await world.statusAs(writer, wrap.id),
-      (await failureOf(world.openAs(reader, wrap.id, makeClaim().request))).members,
-      (await failureOf(world.acknowledgeAs(reader, wrap.id, makeClaim().request))).members,
-      (await failureOf(world.revokeAs(writer, wrap.id))).members,
+      (await captureFailure(world.openAs(reader, wrap.id, makeClaim().request))).members,
+      (await captureFailure(world.acknowledgeAs(reader, wrap.id, makeClaim().request))).members,
+      (await captureFailure(world.revokeAs(writer, wrap.id))).members,
     ];
     for (const each of shown) {
       const strings = Object.values(each).filter((value) => typeof value === 'string');
@@ -697,11 +697,11 @@ describe('Wraps.status()', () => {
     }
   });
 
-  test('to a stranger is not found', async () => {
+  test('throws not_found for a stranger', async () => {
     await expect(world.statusAs(stranger, wrap.id)).rejects.toThrow(code('not_found'));
   });
 
-  test('burns what is over, so that what it says is what is stored', async () => {
+  test('burns a wrap whose window has closed before reporting its state', async () => {
     await world.openAs(reader, wrap.id, claim.request);
     world.clock.advance(60);
     expect(verifyReceipt((await world.statusAs(writer, wrap.id)).rcpt, verifying).st).toBe('BURNED');
@@ -709,7 +709,7 @@ describe('Wraps.status()', () => {
 });
 
 describe('audit of wraps', () => {
-  test('has one record for each transition, by whom and how, and none for a repeat that changes nothing', async () => {
+  test('records each transition with its caller and factor, but not a repeat that changes nothing', async () => {
     const claim = makeClaim();
     await world.storeAs(writer, wrap);
     await world.storeAs(writer, wrap);
@@ -728,7 +728,7 @@ describe('audit of wraps', () => {
     ]);
   });
 
-  test('lists the number that the repeated storing took as void', async () => {
+  test('lists the sequence number of a repeated store as void', async () => {
     await world.storeAs(writer, wrap);
     await world.storeAs(writer, wrap);
     await world.revokeAs(writer, wrap.id);
@@ -738,14 +738,14 @@ describe('audit of wraps', () => {
     ]);
   });
 
-  test('has one record for each refusal, with its reason', async () => {
+  test('records each refusal with its reason', async () => {
     await world.storeAs(writer, wrap);
-    await failureOf(world.openAs(stranger, wrap.id, makeClaim().request));
-    await failureOf(world.openAs(reader, 'AAAAAAAAAAAAAAAAAAAAAA', makeClaim().request));
-    await failureOf(world.acknowledgeAs(reader, wrap.id, makeClaim().request));
-    await failureOf(world.revokeAs(reader, wrap.id));
-    await failureOf(world.statusAs(stranger, wrap.id));
-    await failureOf(world.storeAs(writer, await world.makeWrap({ id: wrap.id })));
+    await captureFailure(world.openAs(stranger, wrap.id, makeClaim().request));
+    await captureFailure(world.openAs(reader, 'AAAAAAAAAAAAAAAAAAAAAA', makeClaim().request));
+    await captureFailure(world.acknowledgeAs(reader, wrap.id, makeClaim().request));
+    await captureFailure(world.revokeAs(reader, wrap.id));
+    await captureFailure(world.statusAs(stranger, wrap.id));
+    await captureFailure(world.storeAs(writer, await world.makeWrap({ id: wrap.id })));
     expect(
       auditRecords()
         .slice(1)
@@ -760,7 +760,7 @@ describe('audit of wraps', () => {
     ]);
   });
 
-  test('blocks the answer when the record of a refusal cannot be stored', async () => {
+  test('throws `unavailable` when the record of a refusal cannot be stored', async () => {
     await world.storeAs(writer, wrap);
     world.store.choose = ({ transaction }) => (transaction === undefined ? 'none' : 'lost');
     await expect(world.openAs(stranger, wrap.id, makeClaim().request)).rejects.toThrow(code('unavailable'));

@@ -1,4 +1,7 @@
-/** The operations of wraps for the test that kills them at every store call. @module */
+/**
+ * Sets up each wrap operation for the test that kills it at every store call.
+ * @module
+ */
 import { expect } from '@jest/globals';
 import { AuditTrail } from '../../audit/audit-trail.ts';
 import type { AuditAct } from '../../audit/record.ts';
@@ -29,7 +32,7 @@ export const wrapOperations: readonly WrapOperation[] = [
   { name: 'revoke', acts: ['wrap.revoke'], before: ['store'], run: 'revoke', state: 'REVOKED' },
 ];
 
-/** A wrap that is ready for the operation, over a store. */
+/** Prepares a wrap in the given store, ready for the operation. */
 export async function prepareWrap(operation: WrapOperation, store: Store): Promise<CrashScene> {
   const world = new WrapWorld({ store: () => store, replica: 'PREPAREAAAA' });
   const { barrier, clock } = world;
@@ -59,7 +62,7 @@ export async function prepareWrap(operation: WrapOperation, store: Store): Promi
         replica: name,
         lastSeq: () => audit.lastSeq,
         run: async () => {
-          await again(() => steps[operation.run](wraps));
+          await runAllowingRevoked(() => steps[operation.run](wraps));
         },
       };
     },
@@ -79,8 +82,8 @@ export async function prepareWrap(operation: WrapOperation, store: Store): Promi
   };
 }
 
-/** What was revoked in the life before is gone to its writer now: that too is the end of a revocation. */
-async function again(run: () => Promise<unknown>): Promise<void> {
+/** Runs an operation, and accepts `gone` as success if the previous process had already revoked the wrap. */
+async function runAllowingRevoked(run: () => Promise<unknown>): Promise<void> {
   try {
     await run();
   } catch (error) {

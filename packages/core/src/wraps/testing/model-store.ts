@@ -1,9 +1,13 @@
-/** The store of the search: one wrap's keys as an immutable value, with the port's meaning written a second time. @module */
+/**
+ * Models the store for the exhaustive search. It holds one wrap's keys as an immutable value, and implements the
+ * store's semantics independently.
+ * @module
+ */
 import type { Barrier, Compare, Entry, Operation, Transaction } from '../../store/store.ts';
 
 const text = new TextDecoder('latin1');
 
-/** A barrier that hides nothing, so that equal states have equal bytes. */
+/** A barrier that does not encrypt, so that equal states have equal bytes. */
 export const plainBarrier: Barrier = {
   keyOf: (path) => path,
   seal: (path, plaintext) => Buffer.concat([Buffer.from(`${path}\n`), plaintext]),
@@ -16,9 +20,9 @@ export const plainBarrier: Barrier = {
 
 export interface ModelStore {
   readonly revision: number;
-  /** Values and last changes of the state and the envelope, as far as they exist. */
+  /** The value and last revision of the wrap's state and envelope, if they exist. */
   readonly keys: ReadonlyMap<string, { readonly value: string; readonly mod: number }>;
-  /** Audit records that somebody may still compare. They do not move the revision: nothing compares it with them. */
+  /** The audit records that a transaction may still compare. They do not advance the revision, which nothing needs. */
   readonly audits: ReadonlyMap<string, string>;
 }
 export const emptyStore: ModelStore = { revision: 1, keys: new Map(), audits: new Map() };
@@ -33,19 +37,19 @@ export function isAuditKey(key: string): boolean {
   return key.startsWith('au/');
 }
 
-/** The text of a value, without what the barrier put before it. */
+/** Returns a value's text without the prefix that the barrier added. */
 export function plainTextOf(value: string): string {
   return value.slice(value.indexOf('\n') + 1);
 }
 
-/** Equal stores have equal keys. */
+/** Returns a string that is equal for equal stores. */
 export function keyOfStore({ revision, keys, audits }: ModelStore): string {
-  // A record that closes a number is longer than the one in whose place it stands.
+  // The length is enough to tell a placeholder from the record that it replaces, because the placeholder is longer.
   const records = [...audits].map(([key, { length }]) => `${key} ${length}`).toSorted();
   return JSON.stringify([revision, [...keys].toSorted(([a], [b]) => (a < b ? -1 : 1)), records]);
 }
 
-/** Equal replies have equal keys; the revision counts only where the caller may use it. */
+/** Returns a string that is equal for equal replies. It includes the revision only when the caller may use it. */
 export function keyOfReply({ succeeded, revision, entries }: ModelReply): string {
   const read = entries.map((entry) => (entry === undefined ? '' : `${entry.modRevision}${text.decode(entry.value)}`));
   return JSON.stringify([succeeded, succeeded ? revision : 0, read]);
@@ -68,7 +72,7 @@ function entryAt(store: ModelStore, key: string): Entry | undefined {
 }
 
 function holds(store: ModelStore, { key, field, is, revision }: Compare): boolean {
-  if (field === 'create' && revision !== 0) throw new Error('The model knows creation only as present or absent');
+  if (field === 'create' && revision !== 0) throw new Error('The model can only compare a creation revision with 0');
   const actual = isAuditKey(key) ? Number(store.audits.has(key)) : (store.keys.get(key)?.mod ?? 0);
   return is === '=' ? actual === revision : actual > revision;
 }

@@ -1,4 +1,7 @@
-/** The guarantee of docs/protocol.md#7-open-once as checks on what is stored and on what callers are told. @module */
+/**
+ * Checks the stored states and the responses against the guarantee in docs/protocol.md#7-open-once.
+ * @module
+ */
 import type { Transaction } from '../../store/store.ts';
 import type { WrapOutcome } from '../run-wrap.ts';
 import { readRecord, type WrapRecord } from '../wrap-record.ts';
@@ -7,11 +10,11 @@ import { isAuditKey, plainTextOf, type ModelReply, type ModelStore } from './mod
 export const stateKey = 'wrap/st/w';
 export const envelopeKey = 'wrap/env/w';
 
-/** The guarantee does not hold. */
-export class Broken extends Error {}
+/** The error thrown when the guarantee is violated. */
+export class GuaranteeViolation extends Error {}
 
 function ensure(isTrue: boolean, broken: string): void {
-  if (!isTrue) throw new Broken(broken);
+  if (!isTrue) throw new GuaranteeViolation(broken);
 }
 
 export interface Client {
@@ -19,7 +22,7 @@ export interface Client {
   readonly claimId: string;
 }
 
-/** What everybody outside has experienced. Deliveries and claims are `reader claimId bodyHash`. */
+/** Ghost state: what clients have observed so far. Deliveries and claims have the form `reader claimId bodyHash`. */
 export interface Ghost {
   readonly stored: readonly string[];
   readonly delivered: readonly string[];
@@ -27,7 +30,7 @@ export interface Ghost {
   readonly hasRevoked: boolean;
   readonly isCreated: boolean;
 }
-export const noExperience: Ghost = {
+export const emptyGhost: Ghost = {
   stored: [],
   delivered: [],
   hasAcknowledged: false,
@@ -35,7 +38,7 @@ export const noExperience: Ghost = {
   isCreated: false,
 };
 
-/** Which change of the state is allowed: the table of docs/protocol.md#7-open-once, written down a second time. */
+/** The allowed state transitions: an independent copy of the table in docs/protocol.md#7-open-once. */
 const edges: ReadonlySet<string> = new Set([
   'nothing STORED',
   'STORED CLAIMED',
@@ -55,8 +58,11 @@ export function stateIn(store: ModelStore): WrapRecord | undefined {
   return found === undefined ? undefined : readRecord(plainTextOf(found.value));
 }
 
-/** Checks one transaction that changed something. @returns the claims and deliveries that are stored after it. */
-export function judgeChange(
+/**
+ * Checks one transaction that changed the store.
+ * @returns The claims and deliveries that are stored afterwards.
+ */
+export function checkChange(
   before: ModelStore,
   after: ModelStore,
   transaction: Transaction,
@@ -65,19 +71,19 @@ export function judgeChange(
   const [from, to] = [stateIn(before), stateIn(after)];
   ensure(
     edges.has(`${from?.state ?? 'nothing'} ${to?.state ?? 'nothing'}`),
-    'the state changed along no edge of the table',
+    'the state transition is not in the table',
   );
   ensure(
     from?.claim === undefined || to === undefined || isContinued(from.claim, to.claim),
-    'a claim was replaced, or a delivery forgotten',
+    'a claim was replaced, or a delivery was dropped from it',
   );
   const isLive = to?.state === 'STORED' || to?.state === 'CLAIMED';
-  ensure(after.keys.has(envelopeKey) === isLive, 'there is an envelope without a live state, or none with one');
+  ensure(after.keys.has(envelopeKey) === isLive, 'the envelope must exist exactly when the state is live');
   const audits = transaction.then.filter((operation) => operation.do === 'put' && isAuditKey(operation.key));
   const isGuarded = transaction.compare.some(
     ({ key, field, is, revision }) => key === audits[0]?.key && field === 'create' && is === '=' && revision === 0,
   );
-  ensure(reply.succeeded && audits.length === 1 && isGuarded, 'a change has not exactly one new audit record');
+  ensure(reply.succeeded && audits.length === 1 && isGuarded, 'a change does not have exactly one new audit record');
   const { claim } = to ?? {};
   return claim?.bodyHashes.map((bh) => `${claim.reader} ${claim.claimId} ${bh}`) ?? [];
 }
@@ -94,25 +100,25 @@ function isContinued(before: NonNullable<WrapRecord['claim']>, after: WrapRecord
 
 export interface Ending {
   readonly kind: string;
-  /** Body hash of the request. */
+  /** The hash of the request's body. */
   readonly bodyHash: string;
   readonly client: Client | undefined;
   readonly outcome: WrapOutcome;
   readonly store: ModelStore;
   readonly ghost: Ghost;
 }
-/** What a caller has learned, and what that adds to everybody's experience. */
+/** What a caller has learned, and the resulting change to the ghost state. */
 export interface Learned {
   readonly fact: string;
   readonly ghost: Partial<Ghost>;
 }
 
-/** Checks what a caller is told at the end of its request. */
-export function judgeEnding(ending: Ending): Learned {
+/** Checks the response to a request. */
+export function checkEnding(ending: Ending): Learned {
   const { kind, outcome, ghost } = ending;
   if (outcome.is === 'done') return { fact: 'done', ghost: {} };
-  if (outcome.is === 'delivered') return judgeDelivery(ending, outcome.record);
-  if (outcome.is === 'refused') return judgeRefusal(ending, outcome);
+  if (outcome.is === 'delivered') return checkDelivery(ending, outcome.record);
+  if (outcome.is === 'refused') return checkRefusal(ending, outcome);
   switch (kind) {
     case 'store':
       ensure(!outcome.isChanged || !ghost.isCreated, 'a wrap was created twice');
@@ -131,14 +137,14 @@ export function judgeEnding(ending: Ending): Learned {
   }
 }
 
-function judgeDelivery({ client, bodyHash, store, ghost }: Ending, { claim }: WrapRecord): Learned {
+function checkDelivery({ client, bodyHash, store, ghost }: Ending, { claim }: WrapRecord): Learned {
   const me = `${client?.reader ?? ''} ${client?.claimId ?? ''} ${bodyHash}`;
   const all = union(ghost.delivered, [me]);
-  const told = claim?.bodyHashes.map((each) => `${claim.reader} ${claim.claimId} ${each}`) ?? [];
-  ensure(client?.reader === 'reader', 'the envelope was given to another than the recipient');
+  const listed = claim?.bodyHashes.map((each) => `${claim.reader} ${claim.claimId} ${each}`) ?? [];
+  ensure(client?.reader === 'reader', 'the envelope was given to someone other than the recipient');
   ensure(
     claim?.reader === client?.reader && claim?.claimId === client?.claimId,
-    'a delivery names another claim than its own',
+    'a delivery names a claim other than its own',
   );
   ensure(ghost.stored.includes(me), 'the envelope was given before the claim was stored');
   ensure(stateIn(store)?.state === 'CLAIMED', 'the envelope was given while no claim was stored');
@@ -146,13 +152,13 @@ function judgeDelivery({ client, bodyHash, store, ghost }: Ending, { claim }: Wr
   ensure(!ghost.hasRevoked, 'the envelope was given after it was revoked');
   ensure(new Set(all.map((each) => each.split(' ')[1])).size === 1, 'the envelope was given to two claims');
   ensure(
-    all.every((each) => told.includes(each)),
+    all.every((each) => listed.includes(each)),
     'a delivery hides an earlier one',
   );
   return { fact: 'delivered', ghost: { delivered: all } };
 }
 
-function judgeRefusal(
+function checkRefusal(
   { client, ghost }: Ending,
   { refusal, seen }: Extract<WrapOutcome, { readonly is: 'refused' }>,
 ): Learned {
@@ -162,13 +168,13 @@ function judgeRefusal(
   } else if (refusal.code === 'gone' || refusal.code === 'already_claimed') {
     const isOpened = ['CLAIMED', 'OPENED', 'BURNED'].includes(state);
     const byReader = ghost.stored.some((each) => each.startsWith('reader '));
-    ensure(!isOpened || byReader, 'a refusal tells of an opening that nobody made');
-    ensure(isOpened || ghost.delivered.length === 0, 'a delivered wrap was said to have ended unopened');
+    ensure(!isOpened || byReader, 'a refusal reports an opening that never happened');
+    ensure(isOpened || ghost.delivered.length === 0, 'a delivered wrap was reported as never opened');
   }
   return { fact: refusal.code, ghost: {} };
 }
 
-/** Sorted, without repetition; the same array if nothing is added. */
+/** Returns the sorted union of two lists, or `items` itself if nothing is added. */
 export function union(items: readonly string[], more: readonly string[]): readonly string[] {
   const added = more.filter((item) => !items.includes(item));
   return added.length === 0 ? items : [...items, ...added].toSorted();

@@ -1,23 +1,26 @@
-/** The worlds that the search goes through, and how far: what is stored, what each actor does, and what is still on its way. @module */
+/**
+ * Defines the search's bounds and its states ("worlds"): the store, each actor's progress, and delayed transactions.
+ * @module
+ */
 import type { Transaction } from '../../store/store.ts';
 import type { ModelStore } from './model-store.ts';
-import { writerShots, type Profile } from './search-actors.ts';
+import { listWriterRequests, type Profile } from './search-actors.ts';
 import { stateKey, type Client, type Ghost } from './search-judge.ts';
 import type { RunNode } from './wrap-runs.ts';
 
 export interface SearchOptions {
-  /** Everybody who tries to open. The recipient's key is `reader`. */
+  /** The clients that try to open the wrap. The recipient's key is `reader`. */
   readonly clients: readonly Client[];
   readonly opensPerClient: number;
   readonly sweeps: number;
-  /** Answers lost, transactions late, requests sent twice, in one history. */
+  /** The maximum number of lost responses, late transactions and duplicated requests in one history. */
   readonly losses: number;
   readonly crashes: number;
-  /** What clocks may show, any of them at any time: a claim's window is 60 s, the expiry is at 1000. */
+  /** The times that any clock may show at any step. A claim's window is 60 s, and the wrap expires at 1000. */
   readonly times: readonly number[];
-  /** Whether clients ask replicas that remember the wrap as it was first stored, and nothing later. */
+  /** Whether clients use replicas whose cache holds the wrap as it was first stored. */
   readonly replicasRemember?: boolean;
-  /** Whether the store may once go back to what it held when the wrap had just been stored. */
+  /** Whether the store may roll back once, to just after the wrap was stored. */
   readonly storeMayRollBack?: boolean;
 }
 
@@ -32,7 +35,7 @@ export interface Actor {
 export interface World {
   readonly store: Known<ModelStore>;
   readonly actors: readonly Actor[];
-  /** Transactions that nobody waits for any more. */
+  /** The transactions that are still in flight although their caller has given up. */
   readonly late: readonly RunNode[];
   readonly ghost: Known<Ghost>;
   readonly losses: number;
@@ -40,7 +43,7 @@ export interface World {
   readonly snapshot: Known<ModelStore> | undefined;
 }
 
-/** Gives equal values one identity, so that worlds are compared by numbers. */
+/** Assigns one id to equal values, so that worlds can be compared by number. */
 export class Interned<T> {
   readonly #known = new Map<string, Known<T>>();
   readonly #keyOf: (value: T) => string;
@@ -64,22 +67,23 @@ export function withActor(world: World, index: number, actor: Actor): World {
   return { ...world, actors: world.actors.with(index, actor) };
 }
 
-/** A transaction whose compare of the state has been overtaken never succeeds; without success it only reads. */
+/** Returns whether a late transaction can still change the store. One whose state compare is outdated can only read. */
 export function mayStillHappen(node: RunNode, { store, late }: World): boolean {
   const { transact } = node.call as { readonly transact: Transaction };
   const compare = transact.compare.find(({ key }) => key === stateKey);
   const mod = store.value.keys.get(stateKey)?.mod ?? 0;
-  // Without one it closes an audit number, which matters to a transaction of the same run alone.
+  // A transaction without a state compare fills an audit number, which affects only transactions of the same run.
   return compare === undefined
     ? late.some((other) => other !== node && other.name === node.name)
     : compare.revision === mod;
 }
 
-/** The assumption: while a storing may be under way or be tried again, nothing is purged. */
-export function isForgottenTooSoon({ actors }: World, { then }: Transaction): boolean {
+/** Returns whether a purge breaks the search's assumption: that no purge happens while a store may still be retried. */
+export function isPurgedTooSoon({ actors }: World, { then }: Transaction): boolean {
   const isPurge = then.some((operation) => operation.do === 'delete' && operation.key === stateKey);
   const writer = actors[0]!;
   return (
-    isPurge && (writer.run?.kind === 'store' || writerShots(writer.profile.value).some(({ kind }) => kind === 'store'))
+    isPurge &&
+    (writer.run?.kind === 'store' || listWriterRequests(writer.profile.value).some(({ kind }) => kind === 'store'))
   );
 }

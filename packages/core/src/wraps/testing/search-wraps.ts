@@ -1,7 +1,9 @@
 /**
- * Exhaustive search over everything that clients, replicas, sweeper, network and clocks can do to one wrap, driving the production code. Assumed, and nothing
- * more: while a storing is under way or may be tried again, its tombstone is not purged. (Tombstones outlive the expiry by an hour or more, and an envelope
- * that has expired is not stored.)
+ * Searches exhaustively through everything that clients, replicas, the sweeper, the network and clocks can do to one
+ * wrap, using the production code.
+ *
+ * It makes one assumption: a tombstone is not purged while the request that stores the wrap is in flight or may be
+ * retried. That holds because tombstones outlive the expiry by at least an hour, and expired envelopes are rejected.
  * @module
  */
 import type { StoreReply } from '../../audit/store-calls.ts';
@@ -16,18 +18,26 @@ import {
   type ModelStore,
 } from './model-store.ts';
 import {
-  clientShots,
+  listClientRequests,
   isRemembered,
   rememberedWrap,
-  sweeperShots,
-  writerShots,
+  listSweeperRequests,
+  listWriterRequests,
   type Profile,
-  type Shot,
+  type ActorRequest,
 } from './search-actors.ts';
-import { Broken, judgeChange, judgeEnding, noExperience, stateIn, union, type Ghost } from './search-judge.ts';
+import {
+  GuaranteeViolation,
+  checkChange,
+  checkEnding,
+  emptyGhost,
+  stateIn,
+  union,
+  type Ghost,
+} from './search-judge.ts';
 import {
   Interned,
-  isForgottenTooSoon,
+  isPurgedTooSoon,
   mayStillHappen,
   withActor,
   type Actor,
@@ -39,9 +49,9 @@ import { WrapRuns, type RunNode } from './wrap-runs.ts';
 
 export interface SearchResult {
   readonly states: number;
-  /** A shortest history that breaks the guarantee; undefined when there is none. */
+  /** A shortest history that violates the guarantee, or undefined if there is none. */
   readonly violation: { readonly broken: string; readonly steps: readonly string[] } | undefined;
-  /** How often each kind of end was reached: a search that never delivers proves nothing. */
+  /** How often each outcome was reached. A search that never delivers would prove nothing. */
   readonly ends: ReadonlyMap<string, number>;
 }
 
@@ -52,7 +62,7 @@ interface Applied {
   readonly stored: readonly string[];
 }
 
-/** Breadth first. */
+/** Runs a breadth-first search. */
 export function searchWraps(options: SearchOptions): SearchResult {
   return new Search(options).run();
 }
@@ -70,7 +80,7 @@ class Search {
   readonly #parents: number[] = [];
   readonly #labels: string[] = [];
   readonly #ends = new Map<string, number>();
-  /** World that is being expanded, and the step that is being tried. */
+  /** The index of the world that is being expanded. `#step` describes the step that is being tried. */
   #at = 0;
   #step = 'start';
 
@@ -85,7 +95,7 @@ class Search {
       store: this.#stores.get(emptyStore),
       actors: [idle, idle, ...clients.map(() => idle)],
       late: [],
-      ghost: this.#ghosts.get(noExperience),
+      ghost: this.#ghosts.get(emptyGhost),
       losses,
       crashes,
       snapshot: undefined,
@@ -94,11 +104,11 @@ class Search {
     try {
       for (; this.#at < this.#worlds.length; this.#at += 1) {
         this.#expand(this.#worlds[this.#at]!);
-        // A world is looked at once; afterwards only its place in the history counts.
+        // Each world is expanded only once. Afterwards, only its position in the history is needed.
         this.#worlds[this.#at] = undefined;
       }
     } catch (error) {
-      if (!(error instanceof Broken)) throw error;
+      if (!(error instanceof GuaranteeViolation)) throw error;
       violation = { broken: error.message, steps: [...this.#history(), this.#step] };
     }
     return { states: this.#known.size, violation, ends: this.#ends };
@@ -107,8 +117,8 @@ class Search {
   #expand(world: World): void {
     for (const [index, actor] of world.actors.entries()) {
       if (actor.run === undefined) {
-        for (const shot of this.#shots(index, actor)) this.#start(world, index, actor, shot);
-      } else this.#goOn(world, index, actor.run);
+        for (const request of this.#listRequests(index, actor)) this.#start(world, index, actor, request);
+      } else this.#continueRun(world, index, actor.run);
     }
     for (const [index, node] of world.late.entries()) {
       this.#step = `a late transaction of ${node.name} arrives`;
@@ -121,16 +131,21 @@ class Search {
     }
   }
 
-  #shots(index: number, actor: Actor): readonly Shot[] {
+  #listRequests(index: number, actor: Actor): readonly ActorRequest[] {
     const { value } = actor.profile;
-    if (index === 0) return writerShots(value);
-    if (index === 1) return sweeperShots(value, this.#options.sweeps);
+    if (index === 0) return listWriterRequests(value);
+    if (index === 1) return listSweeperRequests(value, this.#options.sweeps);
     const { clients, opensPerClient, replicasRemember = false } = this.#options;
-    return clientShots(value, clients[index - 2]!, opensPerClient, replicasRemember ? rememberedWrap : undefined);
+    return listClientRequests(
+      value,
+      clients[index - 2]!,
+      opensPerClient,
+      replicasRemember ? rememberedWrap : undefined,
+    );
   }
 
-  /** Begins a request and makes its first call in one step: until that call nobody can tell that it has begun. */
-  #start(world: World, index: number, actor: Actor, { kind, task }: Shot): void {
+  /** Starts a request and makes its first store call in one step, because nothing can observe it before that call. */
+  #start(world: World, index: number, actor: Actor, { kind, task }: ActorRequest): void {
     const { counts, knows } = actor.profile.value;
     const count = (counts[kind] ?? 0) + 1;
     const name = `${index}-${kind}-${count}`;
@@ -138,45 +153,50 @@ class Search {
     const begun = withActor(world, index, { profile, run: undefined });
     for (const now of this.#options.times) {
       const node = this.#runs.start(name, task(name), now);
-      this.#goOn(begun, index, { kind, node });
+      this.#continueRun(begun, index, { kind, node });
       if (!node.hasAskedTime) return;
     }
   }
 
-  #goOn(world: World, index: number, { kind, node }: NonNullable<Actor['run']>): void {
+  #continueRun(world: World, index: number, { kind, node }: NonNullable<Actor['run']>): void {
     const { call, name } = node;
-    if (call === undefined) throw new Error('A run that has ended is still waiting');
-    const tell = (label: string, after: World, reply: ModelReply | undefined, replyKey: string): void => {
-      const told: StoreReply | undefined = reply === undefined ? undefined : { isAnswered: true, ...reply };
-      this.#advance(`${name} ${label}`, after, index, kind, (now) => this.#runs.next(node, told, replyKey, now));
+    if (call === undefined) throw new Error('A finished run is still waiting for a response');
+    const respond = (label: string, after: World, reply: ModelReply | undefined, replyKey: string): void => {
+      const response: StoreReply | undefined = reply === undefined ? undefined : { isAnswered: true, ...reply };
+      this.#advance(`${name} ${label}`, after, index, kind, (now) => this.#runs.next(node, response, replyKey, now));
     };
     const canLose = world.losses > 0;
     const lossy = { ...world, losses: world.losses - 1 };
     if ('read' in call) {
       const reply = readKey(world.store.value, call.read);
-      // A read that has no answer ends the request without a trace, as if it had not been made.
-      tell('reads', world, reply, keyOfReply(reply));
+      // A lost read needs no branch: it fails the request without any effect, as if the request had never been sent.
+      respond('reads', world, reply, keyOfReply(reply));
     } else {
-      if (isForgottenTooSoon(world, call.transact)) return;
+      if (isPurgedTooSoon(world, call.transact)) return;
       this.#step = `${name} transacts`;
       const { store, ghost, reply, replyKey } = this.#transact(world, node);
-      tell('transacts', { ...world, store, ghost }, reply, replyKey);
+      respond('transacts', { ...world, store, ghost }, reply, replyKey);
       if (canLose) {
-        tell('hears nothing', { ...lossy, late: [...world.late, node] }, undefined, 'lost');
+        respond('gets no response', { ...lossy, late: [...world.late, node] }, undefined, 'lost');
         this.#step = `${name} transacts twice`;
         const second = this.#transact({ ...world, store, ghost }, node);
-        tell('transacts twice', { ...lossy, store: second.store, ghost: second.ghost }, second.reply, second.replyKey);
+        respond(
+          'transacts twice',
+          { ...lossy, store: second.store, ghost: second.ghost },
+          second.reply,
+          second.replyKey,
+        );
       }
     }
     if (world.crashes > 0 && 'transact' in call) {
-      // A crash before or at a read leaves no trace either.
+      // A crash before or during a read has no effect either.
       this.#step = `the replica of ${name} crashes`;
       const crashed = withActor(world, index, { ...world.actors[index]!, run: undefined });
       this.#add({ ...crashed, late: [...world.late, node], crashes: world.crashes - 1 });
     }
   }
 
-  /** One step of a run, at each time that makes a difference. */
+  /** Advances a run by one step, once for each time that makes a difference. */
   #advance(label: string, world: World, index: number, kind: string, step: (now: number) => RunNode): void {
     for (const now of this.#options.times) {
       const node = step(now);
@@ -197,25 +217,25 @@ class Search {
       const { transact } = node.call as { readonly transact: Transaction };
       const before = world.store.value;
       const { store, reply } = applyTransaction(before, transact);
-      const stored = store.revision === before.revision ? [] : judgeChange(before, store, transact, reply);
+      const stored = store.revision === before.revision ? [] : checkChange(before, store, transact, reply);
       applied = { store: this.#stores.get(store), reply, replyKey: keyOfReply(reply), stored };
       this.#applied.set(key, applied);
     }
     return {
       ...applied,
-      ghost: this.#experience(world.ghost, { stored: union(world.ghost.value.stored, applied.stored) }),
+      ghost: this.#updateGhost(world.ghost, { stored: union(world.ghost.value.stored, applied.stored) }),
     };
   }
 
   #finish(world: World, index: number, kind: string, node: RunNode): World {
     const actor = world.actors[index]!;
     if (node.outcome === undefined) {
-      if (node.error !== undefined) throw new Broken(`a run failed: ${nameOf(node.error)}`);
+      if (node.error !== undefined) throw new GuaranteeViolation(`a run failed: ${describeError(node.error)}`);
       this.#count(`${kind}: unavailable`);
       return withActor(world, index, { ...actor, run: undefined });
     }
     const client = this.#options.clients[index - 2];
-    const { fact, ghost } = judgeEnding({
+    const { fact, ghost } = checkEnding({
       kind,
       bodyHash: node.name,
       client,
@@ -227,10 +247,10 @@ class Search {
     const { counts, knows } = actor.profile.value;
     const profile = isRemembered(fact) ? this.#profiles.get({ counts, knows: union(knows, [fact]) }) : actor.profile;
     const ended = withActor(world, index, { profile, run: undefined });
-    return { ...ended, ghost: this.#experience(world.ghost, ghost) };
+    return { ...ended, ghost: this.#updateGhost(world.ghost, ghost) };
   }
 
-  #experience(known: Known<Ghost>, change: Partial<Ghost>): Known<Ghost> {
+  #updateGhost(known: Known<Ghost>, change: Partial<Ghost>): Known<Ghost> {
     const names = Object.keys(change) as (keyof Ghost)[];
     const isSame = names.every((name) => change[name] === known.value[name]);
     return isSame ? known : this.#ghosts.get({ ...known.value, ...change });
@@ -253,7 +273,7 @@ class Search {
     this.#labels.push(this.#step);
   }
 
-  /** Forgets what cannot matter any more, so that worlds that behave alike are one. */
+  /** Drops state that can no longer matter, so that equivalent worlds are merged. */
   #prune(world: World): World {
     const { storeMayRollBack = false } = this.#options;
     const late = storeMayRollBack ? world.late : world.late.filter((node) => mayStillHappen(node, world));
@@ -267,12 +287,12 @@ class Search {
     const { audits } = store.value;
     if (audits.size === 0) return store;
     const names = [...late, ...actors.flatMap(({ run }) => run?.node ?? [])].map(({ name }) => `au/${name}/`);
-    const kept = [...audits].filter(([key]) => names.some((name) => key.startsWith(name)));
-    if (kept.length === audits.size) return store;
-    const key = `${store.id}:${kept.map(([each]) => each).join()}`;
+    const retained = [...audits].filter(([key]) => names.some((name) => key.startsWith(name)));
+    if (retained.length === audits.size) return store;
+    const key = `${store.id}:${retained.map(([each]) => each).join()}`;
     let pruned = this.#prunedStores.get(key);
     if (pruned === undefined) {
-      pruned = this.#stores.get({ ...store.value, audits: new Map(kept) });
+      pruned = this.#stores.get({ ...store.value, audits: new Map(retained) });
       this.#prunedStores.set(key, pruned);
     }
     return pruned;
@@ -285,6 +305,6 @@ class Search {
   }
 }
 
-function nameOf(error: unknown): string {
-  return error instanceof Error ? error.message : 'by something that is no error';
+function describeError(error: unknown): string {
+  return error instanceof Error ? error.message : 'a value that is not an Error was thrown';
 }

@@ -1,4 +1,7 @@
-/** The production runs as a graph: every way in which one request can go on, found by replaying the coroutine itself. @module */
+/**
+ * Builds a graph of every way in which a request can continue, by replaying the production coroutine.
+ * @module
+ */
 import { ProblemError } from '@letterlock/protocol';
 import { AuditTrail } from '../../audit/audit-trail.ts';
 import type { AuditFacts } from '../../audit/record.ts';
@@ -8,46 +11,46 @@ import { plainBarrier } from './model-store.ts';
 
 const noAnswer = new ProblemError('unavailable', { reason: 'no_answer' });
 
-/** What a run was told at one step, and the time that its clock showed then. */
-interface Told {
+/** The response that a run received at one step, and the time on its clock. */
+interface RunInput {
   readonly reply: StoreReply | undefined;
   readonly now: number;
 }
 
 export interface RunNode {
   readonly id: number;
-  /** Name of the run: its replica, so that its audit numbers are its own. */
+  /** The run's name. It is also its replica id, so that each run has its own audit sequence numbers. */
   readonly name: string;
   readonly task: WrapTask;
   readonly call: StoreCall | undefined;
   readonly outcome: WrapOutcome | undefined;
-  /** Thrown; undefined for the lost answer that a caller is told as `unavailable`. */
+  /** The error that the run threw. It is undefined for a lost response, which the caller sees as `unavailable`. */
   readonly error: unknown;
   readonly hasFailed: boolean;
-  /** Whether the last step looked at the clock: if not, its time makes no difference. */
+  /** Whether the last step read the clock. If it did not, the time makes no difference. */
   readonly hasAskedTime: boolean;
-  readonly told: readonly Told[];
+  readonly inputs: readonly RunInput[];
 }
 
 export class WrapRuns {
   readonly #nodes = new Map<string, RunNode>();
 
-  /** First step of a run. */
+  /** Returns the first step of a run. */
   start(name: string, task: WrapTask, now: number): RunNode {
     return this.#node(`${name}@${now}`, name, task, [{ reply: undefined, now }]);
   }
 
-  /** Next step. `replyKey` names the reply; undefined reply: no answer. */
+  /** Returns the next step. `replyKey` identifies the reply, and an undefined reply means a lost response. */
   next(node: RunNode, reply: StoreReply | undefined, replyKey: string, now: number): RunNode {
     const key = `${node.id}>${replyKey}@${now}`;
-    const told = reply ?? { isAnswered: false, error: noAnswer };
-    return this.#node(key, node.name, node.task, [...node.told, { reply: told, now }]);
+    const response = reply ?? { isAnswered: false, error: noAnswer };
+    return this.#node(key, node.name, node.task, [...node.inputs, { reply: response, now }]);
   }
 
-  #node(key: string, name: string, task: WrapTask, told: readonly Told[]): RunNode {
+  #node(key: string, name: string, task: WrapTask, inputs: readonly RunInput[]): RunNode {
     const known = this.#nodes.get(key);
     if (known !== undefined) return known;
-    const node = { id: this.#nodes.size, name, task, told, ...replay(name, task, told) };
+    const node = { id: this.#nodes.size, name, task, inputs, ...replay(name, task, inputs) };
     this.#nodes.set(key, node);
     return node;
   }
@@ -56,7 +59,7 @@ export class WrapRuns {
 function replay(
   name: string,
   task: WrapTask,
-  told: readonly Told[],
+  inputs: readonly RunInput[],
 ): Pick<RunNode, 'call' | 'outcome' | 'error' | 'hasFailed' | 'hasAskedTime'> {
   let now = 0;
   let hasAskedTime = false;
@@ -68,7 +71,7 @@ function replay(
     monotonicSeconds: () => 0,
     certainSeconds: () => now,
   };
-  // The audit record's own time is not looked at by anybody, so it does not count as asking.
+  // Nothing depends on an audit record's time, so the trail gets its own clock, whose reads do not count.
   const audit = new AuditTrail({
     replica: name,
     barrier: plainBarrier,
@@ -78,12 +81,12 @@ function replay(
   const nothing = { call: undefined, outcome: undefined, error: undefined, hasFailed: false };
   try {
     let step: IteratorResult<StoreCall, WrapOutcome> | undefined;
-    for (const each of told) {
+    for (const each of inputs) {
       ({ now } = each);
       hasAskedTime = false;
       step = each.reply === undefined ? run.next() : run.next(each.reply);
     }
-    if (step === undefined) throw new Error('A run was told nothing');
+    if (step === undefined) throw new Error('A run was replayed without any input');
     return step.done === true
       ? { ...nothing, outcome: step.value, hasAskedTime }
       : { ...nothing, call: step.value, hasAskedTime };
@@ -92,7 +95,7 @@ function replay(
   }
 }
 
-/** Facts for a record that nobody reads. */
+/** Returns a function that builds placeholder audit facts. */
 export function factsFor(who: string): WrapTask['factsOf'] {
   return (act): AuditFacts => ({
     act,

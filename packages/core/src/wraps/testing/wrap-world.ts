@@ -1,4 +1,7 @@
-/** A small world for tests of wraps: a store, a barrier, a clock, an instance key and three parties with real keys. @module */
+/**
+ * Provides a test world for wraps: a store, a barrier, a clock, an instance key and three parties with real keys.
+ * @module
+ */
 import {
   createKeyset,
   generateOpeningKey,
@@ -37,7 +40,7 @@ import { FaultyStore } from '../../store/testing/faulty-store.ts';
 import { FixedClock } from '../../store/testing/fixed-clock.ts';
 import { Wraps } from '../wraps.ts';
 
-/** Somebody with a keyset. */
+/** A test identity with its private keys and keyset. */
 export interface Party {
   readonly id: string;
   readonly sig: SigningKey;
@@ -48,22 +51,22 @@ export interface Party {
 const startSeconds = 1_790_000_000;
 
 export function makeParty(
-  o: { readonly sig?: SigningKey; readonly enc?: OpeningKey; readonly exp?: number } = {},
+  options: { readonly sig?: SigningKey; readonly enc?: OpeningKey; readonly exp?: number } = {},
 ): Party {
-  const sig = o.sig ?? generateSigningKey();
-  const enc = o.enc ?? generateOpeningKey();
-  // Only the public half of `enc` is in a keyset, so anybody can put another's there.
+  const sig = options.sig ?? generateSigningKey();
+  const enc = options.enc ?? generateOpeningKey();
+  // A keyset holds only the public half of `enc`, so anyone can put someone else's key in theirs.
   const jws = createKeyset({
     sig,
     enc: enc as unknown as SealingKey,
     seq: 1,
     iat: startSeconds,
-    ...(o.exp === undefined ? {} : { exp: o.exp }),
+    ...(options.exp === undefined ? {} : { exp: options.exp }),
   });
   return { id: sig.thumbprint, sig, enc, keyset: verifyKeyset(jws) };
 }
 
-/** Keys are expensive, and nothing changes them: made once for all tests. */
+/** The parties are shared by all tests, because keys are slow to generate and never change. */
 export const writer = makeParty();
 export const reader = makeParty();
 export const stranger = makeParty();
@@ -79,7 +82,7 @@ export type CallerChange = Partial<Caller>;
 
 let requests = 0;
 
-/** A proven caller with a nonce and a request of its own each time. */
+/** Creates an authenticated caller, with a new nonce and request each time. */
 export function callerFor(party: Party, change: CallerChange = {}): Caller {
   requests += 1;
   return {
@@ -97,7 +100,7 @@ export function callerFor(party: Party, change: CallerChange = {}): Caller {
   };
 }
 
-/** What mutual TLS changes of a caller. */
+/** The caller fields that differ for authentication by mutual TLS. */
 export const byMtls = { factor: 'mtls', binding: 'key', proof: undefined, nonce: undefined } as const;
 
 export class WrapWorld {
@@ -110,7 +113,7 @@ export class WrapWorld {
   readonly wraps: Wraps;
 
   constructor(
-    o: {
+    options: {
       readonly liveWrapsPerIdentity?: number;
       readonly store?: (memory: Store) => Store;
       readonly replica?: string;
@@ -118,24 +121,28 @@ export class WrapWorld {
       readonly tombstoneSeconds?: number;
     } = {},
   ) {
-    this.store = new FaultyStore(o.store?.(this.memory) ?? this.memory);
-    this.audit = new AuditTrail({ replica: o.replica ?? 'AAAAAAAAAAA', barrier: this.barrier, clock: this.clock });
-    this.wraps = this.#makeWraps(this.store, this.audit, o);
+    this.store = new FaultyStore(options.store?.(this.memory) ?? this.memory);
+    this.audit = new AuditTrail({
+      replica: options.replica ?? 'AAAAAAAAAAA',
+      barrier: this.barrier,
+      clock: this.clock,
+    });
+    this.wraps = this.#createWraps(this.store, this.audit, options);
   }
 
-  /** Another replica over the same store. */
+  /** Creates another replica on the same store. */
   replica(
     name: string,
     store: Store = this.memory,
     audit = new AuditTrail({ replica: name, barrier: this.barrier, clock: this.clock }),
   ): Wraps {
-    return this.#makeWraps(store, audit, {});
+    return this.#createWraps(store, audit, {});
   }
 
-  #makeWraps(
+  #createWraps(
     store: Store,
     audit: AuditTrail,
-    o: {
+    options: {
       readonly liveWrapsPerIdentity?: number;
       readonly liveBytesPerIdentity?: number;
       readonly tombstoneSeconds?: number;
@@ -149,16 +156,16 @@ export class WrapWorld {
       instanceKey,
       directory: { currentKeyset: async (id) => this.keysets.get(id) },
       quota: {
-        liveWrapsPerIdentity: o.liveWrapsPerIdentity ?? 1000,
-        liveBytesPerIdentity: o.liveBytesPerIdentity ?? 10_000_000,
+        liveWrapsPerIdentity: options.liveWrapsPerIdentity ?? 1000,
+        liveBytesPerIdentity: options.liveBytesPerIdentity ?? 10_000_000,
       },
-      tombstoneSeconds: o.tombstoneSeconds ?? 3600,
+      tombstoneSeconds: options.tombstoneSeconds ?? 3600,
     });
   }
 
   async makeWrap(
     change: Partial<EnvelopeToSeal> = {},
-    o: { readonly by?: Party; readonly slotFor?: SealingKey; readonly content?: string } = {},
+    options: { readonly by?: Party; readonly slotFor?: SealingKey; readonly content?: string } = {},
   ): Promise<MadeWrap> {
     const now = this.clock.nowSeconds();
     const { envelope, header } = await sealEnvelope({
@@ -173,14 +180,14 @@ export class WrapWorld {
         rcp: [`k:${reader.id}`],
         ...change,
       },
-      content: new TextEncoder().encode(o.content ?? 'hunter2'),
-      recipients: [o.slotFor ?? reader.keyset.enc],
-      writer: (o.by ?? writer).sig,
+      content: new TextEncoder().encode(options.content ?? 'hunter2'),
+      recipients: [options.slotFor ?? reader.keyset.enc],
+      writer: (options.by ?? writer).sig,
     });
     return { id: header.id, envelope, read: readEnvelope(envelope) };
   }
 
-  /** Through the real policy: the writer may wrap and, unless `grants` says otherwise, that is all. */
+  /** Authorizes an action with the real policy. The caller is granted only `wrap`, unless `verbs` says otherwise. */
   permit<N extends ActionName>(
     action: ActionOf<N>,
     caller: Caller,
@@ -207,8 +214,13 @@ export class WrapWorld {
     return wraps.acknowledge(permitted, request);
   }
 
-  revokeAs(party: Party, id: string, o: { readonly mayDestroy?: boolean } & CallerChange = {}, wraps = this.wraps) {
-    const { mayDestroy, ...change } = o;
+  revokeAs(
+    party: Party,
+    id: string,
+    options: { readonly mayDestroy?: boolean } & CallerChange = {},
+    wraps = this.wraps,
+  ) {
+    const { mayDestroy, ...change } = options;
     return wraps.revoke(
       this.permit<'wrap.revoke'>(
         { act: 'wrap.revoke', id },
@@ -223,7 +235,7 @@ export class WrapWorld {
   }
 }
 
-/** A claim id and a fresh delivery key, as a client makes them before it sends anything. */
+/** Creates a claim id and a new delivery key, as a client does before it opens a wrap. */
 export function makeClaim(): { readonly request: OpenRequest; readonly deliveryKey: OpeningKey; readonly cid: string } {
   const deliveryKey = generateOpeningKey();
   const cid = randomIdentifier();
