@@ -103,13 +103,13 @@ describe('letterlock audit verify', () => {
     [
       'one byte changed',
       (whole) => whole.with(1, whole[1]!.replace('"req":"', '"req":"x')),
-      /are not those that checkpoint 1/,
+      /differ from those that checkpoint 1/,
     ],
     ['a record removed', (whole) => whole.toSpliced(1, 1), /Missing: records 2 of replica/],
     [
       'two records swapped',
       (whole) => whole.with(1, whole[2]!).with(2, whole[1]!),
-      /:3: Number 2 of .* stands after number 3/,
+      /:3: Number 2 of .* appears after number 3/,
     ],
     ['the checkpoint removed', (whole) => whole.slice(0, -1), /Missing: checkpoints 1/],
   ])('exits with 8: %s', async (_, change, found) => {

@@ -124,7 +124,7 @@ describe('key files (3.9-2, 3.9-3, 3.9-4)', () => {
     { name: 'a certificate, which others may read', file: 'me.crt', message: /holds no private key/ },
     { name: 'another curve', file: 'secp256k1.key', message: /key type or curve is not one of those allowed/ },
     { name: 'a short RSA key', file: 'rsa1024.key', message: /2048 to 4096 bits/ },
-    { name: 'a first key without its first line', file: 'text.key', message: /a part of a key stands outside/ },
+    { name: 'a first key without its first line', file: 'text.key', message: /a part of a key is outside/ },
   ])('refuses $name', async ({ file, message }) => {
     expect(await ending(run(`key show --key ${file}`))).toEqual(refused(message));
   });

@@ -1,4 +1,8 @@
-/** Whether checkpoints cover the records that are there, each once and unchanged, and follow from one another. @module */
+/**
+ * Checks that the audit checkpoints form an unbroken chain, and that the records they cover are complete and unchanged.
+ * A sequence number is "void" if a later record declares that it was never used.
+ * @module
+ */
 import type { CheckpointClaims } from '@letterlock/protocol';
 import { AuditRun, checkpointHash } from './checkpoint.ts';
 
@@ -7,24 +11,24 @@ export type AuditFindingKind =
   | 'unreadable'
   /** A checkpoint that the expected key did not sign. */
   | 'signature'
-  /** Two different records with one number. */
+  /** Two different records with the same sequence number. */
   | 'duplicate'
-  /** A record after one of its replica with a higher number, in one file. */
+  /** Within one file, a record that follows a higher-numbered record of the same replica. */
   | 'order'
-  /** Numbers without a record that no record declares void. */
+  /** Sequence numbers that have no record and are not declared void. */
   | 'gap'
-  /** A number that has a record and that another record declares void. */
+  /** A sequence number that has a record although another record declares it void. */
   | 'void'
-  /** A covered record is not the one that was signed. */
+  /** Records that differ from those that a checkpoint signed. */
   | 'changed'
-  /** Checkpoints are missing between others, or at the beginning. */
+  /** Checkpoints that are missing from the chain. */
   | 'checkpoint_missing'
-  /** A checkpoint does not follow from the one before. */
+  /** A checkpoint that is inconsistent with the rest of the chain. */
   | 'link';
 
 export interface AuditFinding {
   readonly kind: AuditFindingKind;
-  /** One sentence; holds numbers and ids only. */
+  /** A one-sentence description. It contains only numbers and IDs from the trail, never a record's content. */
   readonly what: string;
   readonly file?: string;
   readonly line?: number;
@@ -36,9 +40,9 @@ export interface Place {
 }
 export interface KnownReplica {
   readonly records: Map<number, Place & { readonly digest: Buffer }>;
-  /** Number → number of the record that declares it void. */
+  /** Maps each void sequence number to the number of the record that declares it void. */
   readonly voids: Map<number, number>;
-  /** Number of a record that tells of a deletion → the checkpoint up to which. */
+  /** Maps the number of each purge record to the checkpoint up to which it reports a deletion. */
   readonly purges: Map<number, number>;
   highest: number;
 }
@@ -46,25 +50,28 @@ export interface KnownCheckpoint extends Place {
   readonly jws: string;
   readonly claims: CheckpointClaims;
 }
-/** What one checkpoint says of one replica, and what is there of it. */
+/** The result of checking a run: the consecutive records of one replica that one checkpoint covers. */
 interface CheckedRun extends Place {
   readonly id: string;
   readonly n: number;
   readonly from: number;
   readonly through: number;
-  /** Undefined where a number is missing. */
+  /** Whether the records match the checkpoint's hash, or undefined if one of them is missing. */
   readonly isUnchanged: boolean | undefined;
-  /** No checkpoint is missing since the one before over this replica, so that it is known where the run begins. */
+  /** Whether no checkpoint is missing since the replica's previous run, which means that `from` is reliable. */
   readonly isContinuous: boolean;
-  /** The first of its replica: `from` is the lowest number with a record. */
+  /** Whether this is the replica's first run. If so, `from` is the lowest number that has a record. */
   readonly isFirst: boolean;
-  /** And before that one others are missing. */
+  /** Whether this is the replica's first run and records before `from` are missing. */
   readonly isCut: boolean;
 }
 export interface Coverage {
-  /** Last covered number of each replica. */
+  /** The last sequence number that a checkpoint covers, for each replica. */
   readonly covered: ReadonlyMap<string, number>;
-  /** The checkpoint where the trail begins, and the first number of each replica since; undefined where it begins with everything. */
+  /**
+   * If the service purged the start of the trail, the first remaining checkpoint and each replica's first remaining
+   * sequence number. Otherwise undefined.
+   */
   readonly beginning: { readonly claims: CheckpointClaims; readonly from: ReadonlyMap<string, number> } | undefined;
 }
 
@@ -76,7 +83,7 @@ export function checkCoverage(
 ): Coverage {
   const covered = new Map<string, number>();
   const runs: CheckedRun[] = [];
-  /** Replicas whose coverage is known to be continuous since the last break of the chain. */
+  /** The replicas whose coverage is known to be continuous since the last gap in the chain. */
   let continuous: Set<string> | undefined;
   let before: KnownCheckpoint | undefined;
   for (const checkpoint of ordered) {
@@ -84,14 +91,24 @@ export function checkCoverage(
     const { file, line } = checkpoint;
     const expected = (before?.claims.n ?? 0) + 1;
     if (n !== expected) {
-      // Whether the first ones may be missing is known in the end.
-      if (before !== undefined) findings.push(missingBefore(checkpoint, expected));
+      // Checkpoints missing at the very start may have been purged, which `checkRuns` decides later.
+      if (before !== undefined) findings.push(createMissingFinding(checkpoint, expected));
       continuous = new Set();
     } else if (before !== undefined && prev !== checkpointHash(before.jws)) {
-      findings.push({ kind: 'link', what: `Checkpoint ${n} does not name the one before it`, file, line });
+      findings.push({
+        kind: 'link',
+        what: `Checkpoint ${n} does not link to the previous checkpoint`,
+        file,
+        line,
+      });
     }
     if (before !== undefined && rev < before.claims.rev) {
-      findings.push({ kind: 'link', what: `Checkpoint ${n} is of an older revision of the store`, file, line });
+      findings.push({
+        kind: 'link',
+        what: `Checkpoint ${n} has an older store revision than the previous checkpoint`,
+        file,
+        line,
+      });
     }
     for (const [id, seq, hash] of au) {
       const isFirst = !covered.has(id);
@@ -102,7 +119,7 @@ export function checkCoverage(
       if (seq < next) {
         findings.push({ kind: 'link', what: `Checkpoint ${n} goes back to number ${seq} of ${id}`, file, line });
       } else {
-        const isUnchanged = isRunOf(replica, { from, through: seq, hash });
+        const isUnchanged = matchesRunHash(replica, { from, through: seq, hash });
         const isContinuous = continuous === undefined || continuous.has(id);
         const isCut = isFirst && !isVoidBefore(replica, from);
         runs.push({ id, n, from, through: seq, isUnchanged, isContinuous, isFirst, isCut, file, line });
@@ -111,11 +128,15 @@ export function checkCoverage(
     }
     before = checkpoint;
   }
-  return { covered, beginning: judgeRuns(replicas, ordered[0], runs, expectedFrom, findings) };
+  return { covered, beginning: checkRuns(replicas, ordered[0], runs, expectedFrom, findings) };
 }
 
-/** What the service has deleted may be missing from the beginning on, and nothing after it. @returns where the trail begins */
-function judgeRuns(
+/**
+ * Reports runs whose records were changed. Data may be missing from the start of the trail only as far as the service
+ * recorded a purge.
+ * @returns The start of the trail if it was purged, and otherwise undefined.
+ */
+function checkRuns(
   replicas: ReadonlyMap<string, KnownReplica>,
   first: KnownCheckpoint | undefined,
   runs: readonly CheckedRun[],
@@ -124,22 +145,22 @@ function judgeRuns(
 ): Coverage['beginning'] {
   if (first === undefined) return undefined;
   const { claims } = first;
-  const deletedThrough = Math.min(deletedThroughOf(replicas, runs), (expectedFrom ?? Infinity) - 1);
+  const deletedThrough = Math.min(findPurgedThrough(replicas, runs), (expectedFrom ?? Infinity) - 1);
   const isCut = claims.n > 1 || runs.some((run) => run.isCut);
-  const isRightlyCut = isCut && deletedThrough > 0 && claims.n <= deletedThrough + 1;
-  if (claims.n > 1 && !isRightlyCut) findings.push(missingBefore(first, 1));
+  const isPurged = isCut && deletedThrough > 0 && claims.n <= deletedThrough + 1;
+  if (claims.n > 1 && !isPurged) findings.push(createMissingFinding(first, 1));
   for (const run of runs) {
-    const isBeginning = run.isFirst && isRightlyCut;
-    // Where the beginning of a run is missing, so are numbers, which says more, unless they may be.
+    const isBeginning = run.isFirst && isPurged;
+    // A run whose start is missing cannot be hashed. Unless it was purged, the more useful gap finding reports it.
     const isKnown = isBeginning ? !run.isCut || run.n > deletedThrough : run.isContinuous && !run.isCut;
-    if (isKnown && run.isUnchanged === false) findings.push(changedRun(run));
+    if (isKnown && run.isUnchanged === false) findings.push(createChangedFinding(run));
   }
-  if (!isRightlyCut) return undefined;
+  if (!isPurged) return undefined;
   return { claims, from: new Map(runs.filter(({ isFirst }) => isFirst).map(({ id, from }) => [id, from])) };
 }
 
-/** The last checkpoint up to which the service has deleted everything in its store, by its own word in a record that is proven. */
-function deletedThroughOf(replicas: ReadonlyMap<string, KnownReplica>, runs: readonly CheckedRun[]): number {
+/** Returns the last checkpoint up to which the service purged its store, according to a verified purge record. */
+function findPurgedThrough(replicas: ReadonlyMap<string, KnownReplica>, runs: readonly CheckedRun[]): number {
   const isProven = (id: string, seq: number): boolean =>
     runs.some((run) => run.id === id && run.from <= seq && seq <= run.through && run.isUnchanged === true);
   const purges = [...replicas].flatMap(([id, replica]) =>
@@ -152,7 +173,7 @@ export function emptyReplica(): KnownReplica {
   return { records: new Map(), voids: new Map(), purges: new Map(), highest: 0 };
 }
 
-/** The lowest number with a record, or the one after `through` where there is none up to it. */
+/** Returns the lowest sequence number that has a record, or `through + 1` if there is none up to `through`. */
 export function firstRecord({ records }: KnownReplica, through: number): number {
   let first = through + 1;
   for (const seq of records.keys()) first = Math.min(first, seq);
@@ -164,30 +185,33 @@ function isVoidBefore({ voids }: KnownReplica, from: number): boolean {
   return true;
 }
 
-/** @returns undefined where a number is missing: that is found where numbers are checked, and says more than a wrong hash */
-function isRunOf(
+/**
+ * Returns whether the records of a run match its signed hash. Returns undefined if a record is missing, which
+ * `checkNumbers` reports more precisely than a hash mismatch would.
+ */
+function matchesRunHash(
   { records, voids }: KnownReplica,
   run: { readonly from: number; readonly through: number; readonly hash: string },
 ): boolean | undefined {
-  const made = new AuditRun();
+  const runHash = new AuditRun();
   for (let seq = run.from; seq <= run.through; seq += 1) {
     const record = records.get(seq);
-    if (record !== undefined) made.add(record.digest);
+    if (record !== undefined) runHash.add(record.digest);
     else if (!voids.has(seq)) return undefined;
   }
-  return made.value() === run.hash;
+  return runHash.value() === run.hash;
 }
 
-function changedRun({ id, n, from, through, file, line }: CheckedRun): AuditFinding {
-  const what = `Records ${range(from, through)} of replica ${id} are not those that checkpoint ${n} was made over`;
+function createChangedFinding({ id, n, from, through, file, line }: CheckedRun): AuditFinding {
+  const what = `Records ${range(from, through)} of replica ${id} differ from those that checkpoint ${n} signed`;
   return { kind: 'changed', what, file, line };
 }
 
-function missingBefore({ claims, file, line }: KnownCheckpoint, from: number): AuditFinding {
+function createMissingFinding({ claims, file, line }: KnownCheckpoint, from: number): AuditFinding {
   return { kind: 'checkpoint_missing', what: `Missing: checkpoints ${range(from, claims.n - 1)}`, file, line };
 }
 
-/** Every number from the first to the last that is known is a record or void, and not both. */
+/** Checks that every sequence number of a replica either has a record or is void, but not both. */
 export function checkNumbers(
   id: string,
   replica: KnownReplica,

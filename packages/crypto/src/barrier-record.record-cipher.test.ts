@@ -1,4 +1,7 @@
-/** Records under remembered keys are those of sealRecord(): each opens what the other sealed. @module */
+/**
+ * Checks that RecordCipher, which caches its keys, uses the same format as sealRecord() and openRecord().
+ * @module
+ */
 import { describe, expect, test } from '@jest/globals';
 import { openRecord, sealRecord, RecordCipher } from './barrier-record.ts';
 import { SecretBytes } from './secret-bytes.ts';
@@ -12,18 +15,18 @@ const saltOf = (record: Uint8Array): string => Buffer.from(record.subarray(5, 21
 const ivOf = (record: Uint8Array): string => Buffer.from(record.subarray(21, 33)).toString('hex');
 const refused = { code: 'internal', reason: 'storage_integrity' };
 
-describe('a record cipher', () => {
-  test('seals what openRecord() opens, and opens what sealRecord() sealed', () => {
+describe('RecordCipher', () => {
+  test('interoperates with openRecord() and sealRecord()', () => {
     using cipher = new RecordCipher(termKeyOf);
     for (const term of [1, 2, 1]) {
       expect(openRecord({ termKeyOf, path, record: cipher.seal(term, path, plaintext) })).toEqual(plaintext);
       const other = sealRecord({ term, termKey: termKeyOf(term)!, path, plaintext });
-      // The second time from memory.
+      // The second call uses the cached key.
       for (const _ of [1, 2]) expect(cipher.open(path, other)).toEqual(plaintext);
     }
   });
 
-  test('uses one key for many records, and no IV twice', () => {
+  test('reuses one key for many records without repeating an IV', () => {
     using cipher = new RecordCipher(termKeyOf);
     const records = Array.from({ length: 1000 }, () => cipher.seal(1, path, plaintext));
     expect(new Set(records.map(saltOf)).size).toBe(1);
@@ -31,13 +34,13 @@ describe('a record cipher', () => {
     expect(saltOf(cipher.seal(2, path, plaintext))).not.toBe(saltOf(records[0]!));
   });
 
-  test('takes a new key when one has sealed as many as it may', () => {
+  test('switches to a new key at the limit of records per key', () => {
     using cipher = new RecordCipher(termKeyOf, 3);
     const salts = Array.from({ length: 7 }, () => saltOf(cipher.seal(1, path, plaintext)));
     expect(salts.map((salt) => salts.indexOf(salt))).toEqual([0, 0, 0, 3, 3, 3, 6]);
   });
 
-  test('opens records of more keys than it remembers', () => {
+  test('decrypts records under more keys than it caches', () => {
     using cipher = new RecordCipher(termKeyOf);
     const records = Array.from({ length: 200 }, () => sealRecord({ term: 1, termKey: termKeyOf(1)!, path, plaintext }));
     for (const record of [...records, ...records]) expect(cipher.open(path, record)).toEqual(plaintext);
@@ -49,13 +52,13 @@ describe('a record cipher', () => {
     { name: 'a changed salt', change: (record: Uint8Array) => record.with(5, record[5]! ^ 1), at: path },
     { name: 'an unknown term', change: (record: Uint8Array) => record.with(4, 9), at: path },
     { name: 'a short record', change: (record: Uint8Array) => record.subarray(0, 20), at: path },
-  ])('refuses $name', async ({ change, at }) => {
+  ])('rejects $name', async ({ change, at }) => {
     using cipher = new RecordCipher(termKeyOf);
     const record = change(Uint8Array.from(cipher.seal(1, path, plaintext)));
     await expect(refusalOf(() => cipher.open(at, record))).resolves.toMatchObject(refused);
   });
 
-  test('fills its keys with zeros when it is disposed of', () => {
+  test('zeroes its keys on disposal', () => {
     const other = sealRecord({ term: 1, termKey: termKeyOf(1)!, path, plaintext });
     const derived: SecretBytes[] = [];
     const original = SecretBytes.take;

@@ -1,4 +1,7 @@
-/** Barrier records: bound to path, term and generation, and one refusal for everything. @module */
+/**
+ * Checks that records are bound to their path, term and generation, and that all failures look the same.
+ * @module
+ */
 import { createSecretKey } from 'node:crypto';
 import { describe, expect, test } from '@jest/globals';
 import { openRecord, recordTerm, sealRecord, storeKeySegment } from './barrier-record.ts';
@@ -16,12 +19,12 @@ const refused = { code: 'internal', reason: 'storage_integrity', message: 'The s
 const flipped = (at: number): Uint8Array => Uint8Array.from(record).with(at, record[at]! ^ 0x10);
 
 describe('openRecord()', () => {
-  test.each([0, 1, 1024, 90_000])('gives back %i bytes', (length) => {
+  test.each([0, 1, 1024, 90_000])('returns %i bytes', (length) => {
     const bytes = Buffer.alloc(length, 7);
     expect(open(sealRecord({ term: 3, termKey, path, plaintext: bytes })).equals(bytes)).toBe(true);
   });
 
-  test('opens with a KeyObject what was sealed with SecretBytes', () => {
+  test('decrypts with a KeyObject a record that was encrypted with SecretBytes', () => {
     const keyObject = createSecretKey(termKey.expose());
     expect(openRecord({ termKeyOf: () => keyObject, path, record })).toEqual(plaintext);
   });
@@ -32,7 +35,7 @@ describe('openRecord()', () => {
     expect(recordTerm(record)).toBe(3);
   });
 
-  test('two records of one text share nothing behind the term', () => {
+  test('uses a different salt, IV and ciphertext for the same plaintext', () => {
     const other = sealRecord({ term: 3, termKey, path, plaintext });
     for (const [from, to] of [
       [5, 21],
@@ -47,15 +50,15 @@ describe('openRecord()', () => {
   test.each([
     ...Array.from(record, (_, at) => ({ name: `byte ${at} changed`, call: () => open(flipped(at)) })),
     { name: 'another path', call: () => open(record, 'wrap/AAECAwQFBgcICQoLDA0ODw/env') },
-    { name: 'a record cut at the end', call: () => open(record.subarray(0, -1)) },
-    { name: 'a record with a byte more', call: () => open(Buffer.concat([record, Buffer.alloc(1)])) },
+    { name: 'a truncated record', call: () => open(record.subarray(0, -1)) },
+    { name: 'a record with an extra byte', call: () => open(Buffer.concat([record, Buffer.alloc(1)])) },
     { name: 'a record of 48 bytes', call: () => open(record.subarray(0, 48)) },
     { name: 'an empty record', call: () => open(new Uint8Array(0)) },
     { name: 'another term’s key', call: () => openRecord({ termKeyOf: () => SecretBytes.random(32), path, record }) },
     { name: 'an unknown term', call: () => openRecord({ termKeyOf: () => undefined, path, record }) },
     { name: 'a future version', call: () => open(Uint8Array.from(record).with(0, 2)) },
     { name: 'a generation where none was given', call: () => openRecord({ termKeyOf, path, record, generation: 1 }) },
-  ])('refuses $name', async ({ call }) => {
+  ])('rejects $name', async ({ call }) => {
     await expect(refusalOf(call)).resolves.toMatchObject(refused);
   });
 
@@ -76,7 +79,7 @@ describe('openRecord()', () => {
 
 describe('storeKeySegment()', () => {
   // RFC 4231 test case 2, first 16 bytes.
-  test('is HMAC-SHA-256 cut to 16 bytes', () => {
+  test('returns HMAC-SHA-256 truncated to 16 bytes', () => {
     const key = new MacKey(SecretBytes.copy(Buffer.from('Jefe')));
     const name = storeKeySegment(key, 'what do ya want for nothing?');
     expect(Buffer.from(name, 'base64url').toString('hex')).toBe('5bdcc146bf60754e6a042426089575c7');

@@ -2,19 +2,19 @@ import { describe, expect, test } from '@jest/globals';
 import { fillPublicRandom, publicRandom } from './bytes.ts';
 
 describe('publicRandom()', () => {
-  test('gives no bytes twice, also across the ends of its block', () => {
+  test('never repeats a value, even when its buffer is refilled', () => {
     const seen = new Set(Array.from({ length: 5000 }, () => publicRandom(16).toString('hex')));
     expect(seen.size).toBe(5000);
   });
 
-  test('gives every bit, and as many ones as zeros', () => {
+  test('returns about as many one bits as zero bits', () => {
     const bytes = Buffer.concat(Array.from({ length: 1000 }, () => publicRandom(28)));
     const ones = bytes.reduce((sum, byte) => sum + byte.toString(2).replaceAll('0', '').length, 0);
-    // 224,000 bits: six standard deviations are 1,420.
+    // For 224,000 bits, six standard deviations are 1,420.
     expect(Math.abs(ones - bytes.length * 4)).toBeLessThan(1420);
   });
 
-  test('what it gave is not changed by what it gives later', () => {
+  test('does not modify earlier results in later calls', () => {
     const first = publicRandom(12);
     const kept = Buffer.from(first);
     for (let count = 0; count < 2000; count += 1) publicRandom(12);
@@ -23,7 +23,7 @@ describe('publicRandom()', () => {
 });
 
 describe('fillPublicRandom()', () => {
-  test('fills the part and nothing else', () => {
+  test('fills only the given range', () => {
     const target = new Uint8Array(64);
     fillPublicRandom(target, 16, 32);
     expect(target.subarray(0, 16)).toEqual(new Uint8Array(16));
@@ -34,7 +34,7 @@ describe('fillPublicRandom()', () => {
   test.each([
     { name: 'longer than its target', offset: 60, length: 5 },
     { name: 'longer than 256 bytes', offset: 0, length: 257 },
-  ])('refuses a part that is $name', ({ offset, length }) => {
+  ])('rejects a range that is $name', ({ offset, length }) => {
     expect(() => fillPublicRandom(new Uint8Array(length === 257 ? 300 : 64), offset, length)).toThrow(RangeError);
   });
 });

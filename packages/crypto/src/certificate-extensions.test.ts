@@ -1,4 +1,7 @@
-/** What a certificate's key may do, read apart from OpenSSL. @module */
+/**
+ * Tests the parser for certificate extensions on its own, without OpenSSL.
+ * @module
+ */
 import { describe, expect, test } from '@jest/globals';
 import { readCertificateExtensions } from './certificate-extensions.ts';
 import {
@@ -23,15 +26,19 @@ const free = {
 
 describe('readCertificateExtensions()', () => {
   test.each([
-    { name: 'nothing', extensions: [], change: {} },
+    { name: 'a certificate without extensions', extensions: [], change: {} },
     {
-      name: 'an authority',
+      name: 'a CA without a path length',
       extensions: [authority()],
       change: { isAuthority: true, pathLength: Number.POSITIVE_INFINITY },
     },
-    { name: 'an authority above leaves', extensions: [authority(0)], change: { isAuthority: true } },
-    { name: 'an authority above one other', extensions: [authority(1)], change: { isAuthority: true, pathLength: 1 } },
-    { name: 'no authority', extensions: [noAuthority], change: { pathLength: Number.POSITIVE_INFINITY } },
+    { name: 'a CA with path length 0', extensions: [authority(0)], change: { isAuthority: true } },
+    { name: 'a CA with path length 1', extensions: [authority(1)], change: { isAuthority: true, pathLength: 1 } },
+    {
+      name: 'a certificate that is not a CA',
+      extensions: [noAuthority],
+      change: { pathLength: Number.POSITIVE_INFINITY },
+    },
     { name: 'digitalSignature', extensions: [usage('80')], change: { mayCertify: false } },
     { name: 'keyCertSign', extensions: [usage('04')], change: { maySign: false } },
     { name: 'keyEncipherment', extensions: [usage('20')], change: { mayCertify: false, maySign: false } },
@@ -43,7 +50,7 @@ describe('readCertificateExtensions()', () => {
   });
 
   test.each([
-    { name: 'an extension twice', extensions: [noAuthority, noAuthority], words: 'repeated extension' },
+    { name: 'a duplicate extension', extensions: [noAuthority, noAuthority], words: 'repeated extension' },
     {
       name: 'an unknown critical extension',
       extensions: [{ id: extensionIds.certificatePolicies, isCritical: true, value: new Uint8Array(0) }],
@@ -55,18 +62,18 @@ describe('readCertificateExtensions()', () => {
       words: 'name constraints',
     },
     {
-      name: 'basic constraints that are no sequence',
+      name: 'basic constraints that are not a sequence',
       extensions: [{ id: extensionIds.basicConstraints, value: Uint8Array.of(5, 0) }],
-      words: 'another element',
+      words: 'unexpected element',
     },
-  ])('refuses $name', ({ extensions, words }) => {
+  ])('rejects $name', ({ extensions, words }) => {
     expect(() => read(...extensions)).toThrow(words);
   });
 
   test.each([
     { digest: 'sha1', words: 'signature algorithm' },
     { version: 2, words: 'version' },
-  ] as const)('refuses another $words', ({ words, ...change }) => {
+  ] as const)('rejects an unsupported $words', ({ words, ...change }) => {
     const { der } = buildCertificate({ subject: 'a', extensions: [noAuthority], ...change });
     expect(() => readCertificateExtensions(der)).toThrow(words);
   });

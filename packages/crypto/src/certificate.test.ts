@@ -1,4 +1,7 @@
-/** Certificates: one file, one certificate; a chain that this verifier knows to be right. @module */
+/**
+ * Tests certificate parsing and chain verification.
+ * @module
+ */
 import { generateKeyPairSync, X509Certificate } from 'node:crypto';
 import { describe, expect, test } from '@jest/globals';
 import { isAuthorityCertificate, readCertificate, verifyCertificateChain } from './certificate.ts';
@@ -45,7 +48,7 @@ const verify = (...chain: readonly { readonly der: Uint8Array }[]) =>
 describe('verifyCertificateChain()', () => {
   test.each([
     { name: 'leaf and intermediate', chain: [leaf, middle] },
-    { name: 'leaf of the root', chain: [leafOf({ issuer: root })] },
+    { name: 'a leaf issued directly by the root', chain: [leafOf({ issuer: root })] },
     { name: 'two intermediates', chain: [leafOf({ issuer: lower }), lower, upper] },
     { name: 'a leaf without extensions', chain: [leafOf({ extensions: [] }), middle] },
     { name: 'any extended usage', chain: [leafOf({ extensions: [purpose('any')] }), middle] },
@@ -61,10 +64,10 @@ describe('verifyCertificateChain()', () => {
       name: 'an unknown extension that is not critical',
       chain: [leafOf({ extensions: [{ id: extensionIds.certificatePolicies, value: der(0x30) }] }), middle],
     },
-    { name: 'its first second', chain: [leafOf({ notBefore: issuedAt }), middle] },
-    { name: 'its last second', chain: [leafOf({ notAfter: issuedAt }), middle] },
+    { name: 'a leaf in its first second of validity', chain: [leafOf({ notBefore: issuedAt }), middle] },
+    { name: 'a leaf in its last second of validity', chain: [leafOf({ notAfter: issuedAt }), middle] },
     { name: 'a P-384 leaf', chain: [leafOf({ pair: generateKeyPairSync('ec', { namedCurve: 'P-384' }) }), middle] },
-  ])('accepts $name and gives the leaf’s key', ({ chain }) => {
+  ])("accepts $name and returns the leaf's key", ({ chain }) => {
     const key = verify(...chain);
     expect(key.thumbprint).toBe(verifyingKeyOf(chain[0]!.publicKey).thumbprint);
   });
@@ -88,19 +91,19 @@ describe('verifyCertificateChain()', () => {
 
   test.each([
     { name: 'no certificate', chain: [] },
-    { name: 'a chain of four that is right otherwise', chain: [leafOf({ issuer: three }), three, two, one] },
+    { name: 'an otherwise valid chain of four certificates', chain: [leafOf({ issuer: three }), three, two, one] },
     { name: 'a missing intermediate', chain: [leaf] },
     { name: 'the wrong order', chain: [middle, leaf] },
     { name: 'an expired leaf', chain: [leafOf({ notAfter: issuedAt - 1 }), middle] },
-    { name: 'a leaf of the future', chain: [leafOf({ notBefore: issuedAt + 1 }), middle] },
+    { name: 'a leaf that is not yet valid', chain: [leafOf({ notBefore: issuedAt + 1 }), middle] },
     { name: 'an expired issuer', chain: issuing({ notAfter: issuedAt - 1 }) },
-    { name: 'an issuer of the future', chain: issuing({ notBefore: issuedAt + 1 }) },
+    { name: 'an issuer that is not yet valid', chain: issuing({ notBefore: issuedAt + 1 }) },
     { name: 'a leaf signed by a leaf', chain: [leafOf({ issuer: leafThatSigns }), leafThatSigns, middle] },
     { name: 'an issuer without basic constraints', chain: issuing({ extensions: [usage('04')] }) },
-    { name: 'an issuer that says it is none', chain: issuing({ extensions: [noAuthority] }) },
+    { name: 'an issuer that is marked as not a CA', chain: issuing({ extensions: [noAuthority] }) },
     { name: 'an issuer without keyCertSign', chain: issuing({ extensions: [authority(0), usage('80')] }) },
     { name: 'an issuer for servers only', chain: issuing({ extensions: [authority(0), purpose('server')] }) },
-    { name: 'a path longer than its length', chain: [leafOf({ issuer: deepLower }), deepLower, lower] },
+    { name: 'a chain that exceeds a path length constraint', chain: [leafOf({ issuer: deepLower }), deepLower, lower] },
     {
       name: 'name constraints',
       chain: issuing({ extensions: [authority(0), { id: extensionIds.nameConstraints, value: der(0x30) }] }),
@@ -110,8 +113,8 @@ describe('verifyCertificateChain()', () => {
       chain: issuing({ extensions: [authority(0), critical(extensionIds.certificatePolicies, der(0x30))] }),
     },
     { name: 'an unknown critical extension', chain: [leafOf({ extensions: [critical('2a0304', der(0x30))] }), middle] },
-    { name: 'an extension twice', chain: [leafOf({ extensions: [noAuthority, noAuthority] }), middle] },
-    { name: 'a leaf that is an authority', chain: [leafOf({ extensions: [authority(0)] }), middle] },
+    { name: 'a duplicate extension', chain: [leafOf({ extensions: [noAuthority, noAuthority] }), middle] },
+    { name: 'a leaf that is a CA', chain: [leafOf({ extensions: [authority(0)] }), middle] },
     { name: 'a leaf that may not sign', chain: [leafOf({ extensions: [usage('20')] }), middle] },
     { name: 'a leaf for servers only', chain: [leafOf({ extensions: [purpose('server')] }), middle] },
     { name: 'a version 2 leaf', chain: [leafOf({ version: 2 }), middle] },
@@ -122,26 +125,29 @@ describe('verifyCertificateChain()', () => {
     { name: 'an intermediate of the same name with another key', chain: [leafOf({ issuer: issuing({})[1]! }), middle] },
     { name: 'a weak key', chain: [leafOf({ pair: generateKeyPairSync('rsa', { modulusLength: 1024 }) }), middle] },
     {
-      name: 'a key of another kind',
+      name: 'an unsupported key type',
       chain: [leafOf({ pair: generateKeyPairSync('ec', { namedCurve: 'P-521' }) }), middle],
     },
     { name: 'a key that cannot sign', chain: [leafOf({ pair: generateKeyPairSync('x25519') }), middle] },
     { name: 'an issuer with a weak key', chain: issuing({ pair: generateKeyPairSync('ec', { namedCurve: 'P-521' }) }) },
     {
-      name: 'a certificate beyond 8 KiB',
+      name: 'a certificate larger than 8 KiB',
       chain: [leafOf({ extensions: [{ id: extensionIds.certificatePolicies, value: new Uint8Array(8192) }] }), middle],
     },
-    { name: 'bytes behind a certificate', chain: [{ der: Buffer.concat([leaf.der, Buffer.alloc(1)]) }, middle] },
+    {
+      name: 'trailing bytes after a certificate',
+      chain: [{ der: Buffer.concat([leaf.der, Buffer.alloc(1)]) }, middle],
+    },
     {
       name: 'PEM with two certificates',
       chain: [{ der: Buffer.from(new X509Certificate(leaf.der).toString().repeat(2)) }, middle],
     },
-    { name: 'no certificate at all', chain: [{ der: Buffer.from('hello') }, middle] },
+    { name: 'bytes that are not a certificate', chain: [{ der: Buffer.from('hello') }, middle] },
     {
       name: 'a changed signature',
       chain: [{ der: Uint8Array.from(leaf.der).with(leaf.der.length - 1, leaf.der.at(-1)! ^ 1) }, middle],
     },
-  ])('refuses $name', async ({ chain }) => {
+  ])('rejects $name', async ({ chain }) => {
     await expect(refusalOf(() => verify(...chain))).resolves.toMatchObject({
       code: 'denied',
       reason: 'evidence_x509',
@@ -151,10 +157,10 @@ describe('verifyCertificateChain()', () => {
 
   test.each([
     { name: 'expired', change: { notAfter: issuedAt - 1 } },
-    { name: 'not an authority', change: { extensions: [] } },
-    { name: 'without keyCertSign', change: { extensions: [authority(), usage('80')] } },
-    { name: 'with a path length of 0 above an intermediate', change: { extensions: [authority(0)] } },
-  ])('refuses a configured root that is $name', async ({ change }) => {
+    { name: 'not a CA', change: { extensions: [] } },
+    { name: 'missing keyCertSign', change: { extensions: [authority(), usage('80')] } },
+    { name: 'limited to path length 0 but has an intermediate', change: { extensions: [authority(0)] } },
+  ])('rejects a configured root that is $name', async ({ change }) => {
     const bad = buildCertificate({ subject: 'root', extensions: [authority(), usage('04')], ...long, ...change });
     const issuer = buildCertificate({ subject: 'middle', issuer: bad, extensions: [authority()], ...long });
     const chain = [leafOf({ issuer }).der, issuer.der];
@@ -163,10 +169,10 @@ describe('verifyCertificateChain()', () => {
   });
 
   test.each([
-    { name: 'signed itself with SHA-1', change: { digest: 'sha1' } },
-    { name: 'is of version 1', change: { extensions: [], version: 1 } },
-    { name: 'is of version 1, signed with SHA-1', change: { extensions: [], version: 1, digest: 'sha1' } },
-  ] as const)('takes a configured root that $name: its own signature and version are not judged', ({ change }) => {
+    { name: 'is self-signed with SHA-1', change: { digest: 'sha1' } },
+    { name: 'is version 1', change: { extensions: [], version: 1 } },
+    { name: 'is version 1 and signed with SHA-1', change: { extensions: [], version: 1, digest: 'sha1' } },
+  ] as const)('accepts a configured root that $name', ({ change }) => {
     const old = buildCertificate({ subject: 'root', extensions: [authority(), usage('04')], ...long, ...change });
     const issuer = buildCertificate({ subject: 'middle', issuer: old, extensions: [authority(0)], ...long });
     const read = readCertificate(old.der);
@@ -176,7 +182,7 @@ describe('verifyCertificateChain()', () => {
     );
   });
 
-  test('judges both of an intermediate, also below such a root', async () => {
+  test('rejects a SHA-1 or version 1 intermediate, even under a version 1 root', async () => {
     const old = buildCertificate({ subject: 'root', extensions: [], version: 1, ...long });
     for (const change of [{ digest: 'sha1' }, { extensions: [], version: 1 }] as const) {
       const issuer = buildCertificate({
@@ -192,17 +198,17 @@ describe('verifyCertificateChain()', () => {
     }
   });
 
-  test('refuses every chain where no root is configured', async () => {
+  test('rejects every chain when no root is configured', async () => {
     const call = () => verifyCertificateChain([leaf.der, middle.der], [], issuedAt);
     await expect(refusalOf(call)).resolves.toMatchObject({ code: 'denied' });
   });
 
-  test('finds the right one of two roots with one name', () => {
+  test('finds the right root when two have the same name', () => {
     const both = [new X509Certificate(impostor.der), ...roots];
     expect(verifyCertificateChain([leaf.der, middle.der], both, issuedAt).kind).toBe('P-256');
   });
 
-  test('refuses every single bit of the leaf changed', async () => {
+  test('rejects a leaf with a flipped bit', async () => {
     for (let bit = 0; bit < leaf.der.length * 8; bit += 7) {
       const changed = Uint8Array.from(leaf.der);
       changed[bit >> 3]! ^= 1 << (bit & 7);
@@ -217,7 +223,7 @@ describe('readCertificate()', () => {
     { name: 'DER', input: leaf.der },
     { name: 'PEM', input: pem },
     { name: 'PEM as bytes', input: Buffer.from(pem) },
-    { name: 'PEM behind the text that openssl writes', input: `Certificate:\n    Data:\n${pem}` },
+    { name: "PEM after OpenSSL's text output", input: `Certificate:\n    Data:\n${pem}` },
   ])('reads $name', ({ input }) => {
     const read = readCertificate(input);
     expect(read.key.thumbprint).toBe(verifyingKeyOf(leaf.publicKey).thumbprint);
@@ -225,7 +231,7 @@ describe('readCertificate()', () => {
     expect(Buffer.from(read.der).equals(leaf.der)).toBe(true);
   });
 
-  test('has no key to receive with for Ed25519', () => {
+  test('returns no encryption key for an Ed25519 certificate', () => {
     const certificate = buildCertificate({
       subject: 'ed',
       issuer: root,
@@ -238,12 +244,12 @@ describe('readCertificate()', () => {
   test.each([
     { name: 'two certificates', input: pem + pem },
     { name: 'no certificate', input: 'hello' },
-    { name: 'nothing', input: '' },
+    { name: 'empty input', input: '' },
     { name: 'a private key', input: leaf.privateKey.export({ type: 'pkcs8', format: 'pem' }) },
     { name: 'a damaged certificate', input: pem.replace('MII', 'MIX') },
-    { name: 'bytes behind it', input: Buffer.concat([leaf.der, Buffer.alloc(2)]) },
+    { name: 'trailing bytes', input: Buffer.concat([leaf.der, Buffer.alloc(2)]) },
     { name: 'a weak key', input: leafOf({ pair: generateKeyPairSync('rsa', { modulusLength: 1024 }) }).der },
-  ])('refuses $name', async ({ input }) => {
+  ])('rejects $name', async ({ input }) => {
     const refusal = await refusalOf(() => readCertificate(input));
     expect(refusal).toMatchObject({ code: 'bad_key' });
     expect(refusal.message).not.toContain('hello');
@@ -255,13 +261,13 @@ describe('isAuthorityCertificate()', () => {
     { name: 'a root', certificate: root, is: true },
     { name: 'an intermediate', certificate: middle, is: true },
     { name: 'a leaf', certificate: leaf, is: false },
-    { name: 'a leaf that signed itself', certificate: buildCertificate({ subject: 'x', extensions: [] }), is: false },
+    { name: 'a self-signed leaf', certificate: buildCertificate({ subject: 'x', extensions: [] }), is: false },
     {
-      name: 'a version 1 leaf of somebody else',
+      name: 'a version 1 certificate that is not self-signed',
       certificate: leafOf({ extensions: [], version: 1 }),
       is: false,
     },
-  ])('of $name is $is', ({ certificate, is }) => {
+  ])('returns $is for $name', ({ certificate, is }) => {
     expect(isAuthorityCertificate(readCertificate(certificate.der))).toBe(is);
   });
 });

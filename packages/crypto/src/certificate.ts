@@ -1,4 +1,8 @@
-/** X.509 certificates as evidence (docs/protocol.md#3-identity): reading one, and verifying a chain to a configured authority. @module */
+/**
+ * Parses X.509 certificates and verifies chains to a configured CA, as evidence of identity
+ * (docs/protocol.md#3-identity).
+ * @module
+ */
 import { X509Certificate } from 'node:crypto';
 import { limits, ProblemError } from '@letterlock/protocol';
 import { readCertificateExtensions, readRootExtensions, type CertificateExtensions } from './certificate-extensions.ts';
@@ -7,14 +11,17 @@ import { sealingKeyOf, verifyingKeyOf, type SealingKey, type VerifyingKey } from
 export interface ReadCertificate {
   readonly certificate: X509Certificate;
   readonly key: VerifyingKey;
-  /** Absent for a kind of key that cannot receive. */
+  /** The same key for encryption, or undefined for an Ed25519 key, which can only sign. */
   readonly sealingKey: SealingKey | undefined;
   readonly der: Uint8Array;
 }
 
 const pemBlock = /-----BEGIN (?:X509 |TRUSTED )?CERTIFICATE-----/g;
 
-/** Reads one certificate, PEM or DER; its names, issuer and dates are the caller's. @throws 'bad_key' */
+/**
+ * Parses one certificate in PEM or DER. It does not check the names, the issuer or the validity period.
+ * @throws 'bad_key'
+ */
 export function readCertificate(pemOrDer: string | Uint8Array): ReadCertificate {
   const certificate = parse(pemOrDer);
   const key = verifyingKeyOf(certificate.publicKey);
@@ -23,9 +30,10 @@ export function readCertificate(pemOrDer: string | Uint8Array): ReadCertificate 
 }
 
 /**
- * Verifies a chain to one of the authorities and gives the leaf's key.
- * @param chain - DER, leaf first, without the root; at most 3 of at most 8 KiB.
- * @throws 'denied' with reason evidence_x509, the same for every failure. @source RFC 5280 §6.1, with names ignored
+ * Verifies a certificate chain against the trusted CAs and returns the leaf's key. Subject names are not checked.
+ * @param chain - Up to 3 DER certificates of at most 8 KiB each, leaf first and without the root.
+ * @throws 'denied' with reason evidence_x509, whatever the cause.
+ * @source RFC 5280 §6.1
  */
 export function verifyCertificateChain(
   chain: readonly Uint8Array[],
@@ -33,18 +41,19 @@ export function verifyCertificateChain(
   atSeconds: number,
 ): VerifyingKey {
   try {
-    if (chain.length === 0 || chain.length > limits.certificateChainLength) throw new TypeError('chain length');
+    if (chain.length === 0 || chain.length > limits.certificateChainLength)
+      throw new TypeError('The chain is empty or too long');
     const certificates = chain.map((der) => {
-      if (der.length > limits.certificateBytes) throw new TypeError('certificate length');
+      if (der.length > limits.certificateBytes) throw new TypeError('A certificate is too large');
       return parse(der);
     });
     const last = certificates.at(-1)!;
     const authority = authorities.find((candidate) => last.checkIssued(candidate) && isSignedBy(last, candidate));
-    if (authority === undefined) throw new TypeError('no authority');
+    if (authority === undefined) throw new TypeError('No trusted CA issued the chain');
     const leaf = certificates[0]!;
     checkLeaf(leaf, atSeconds);
     certificates.slice(1).forEach((issuer, index) => {
-      if (!issuer.ca) throw new TypeError('issuer');
+      if (!issuer.ca) throw new TypeError('An intermediate certificate is not a CA');
       checkLink(certificates[index]!, issuer, readCertificateExtensions(issuer.raw), index, atSeconds);
     });
     checkLink(last, authority, readRootExtensions(authority.raw), certificates.length - 1, atSeconds);
@@ -54,7 +63,10 @@ export function verifyCertificateChain(
   }
 }
 
-/** Whether a certificate can be configured as an authority: it says that it is one, or is a root of version 1, which cannot say it. */
+/**
+ * Returns whether a certificate can be configured as a CA: it either has the CA flag, or is a version 1 root, which
+ * cannot have that flag.
+ */
 export function isAuthorityCertificate({ certificate }: ReadCertificate): boolean {
   if (certificate.ca) return true;
   try {
@@ -64,7 +76,7 @@ export function isAuthorityCertificate({ certificate }: ReadCertificate): boolea
   }
 }
 
-/** Whether one certificate names another as its issuer and bears the signature of its key. No other question is asked. */
+/** Returns whether `subject` names `issuer` as its issuer and is signed by its key. Nothing else is checked. */
 export function isIssuedBy(subject: ReadCertificate, issuer: ReadCertificate): boolean {
   return subject.certificate.checkIssued(issuer.certificate) && isSignedBy(subject.certificate, issuer.certificate);
 }
@@ -80,11 +92,15 @@ function parse(pemOrDer: string | Uint8Array): X509Certificate {
   } catch (cause) {
     throw badCertificate('The certificate cannot be read', cause);
   }
-  if (!isPem && certificate.raw.length !== bytes.length) throw badCertificate('Bytes follow the certificate');
+  if (!isPem && certificate.raw.length !== bytes.length)
+    throw badCertificate('The certificate is followed by extra bytes');
   return certificate;
 }
 
-/** Everything that RFC 5280 wants of one issuing certificate. @param below - number of issuers between it and the leaf. */
+/**
+ * Checks the requirements of RFC 5280 on one issuing certificate.
+ * @param below - The number of intermediate CAs between the issuer and the leaf.
+ */
 function checkLink(
   subject: X509Certificate,
   issuer: X509Certificate,
@@ -99,23 +115,25 @@ function checkLink(
     extensions.isAuthority &&
     extensions.mayCertify &&
     extensions.pathLength >= below;
-  if (!isIssuer) throw new TypeError('issuer');
+  if (!isIssuer) throw new TypeError('An issuer did not sign the next certificate, or is not allowed to');
 }
 
 function checkLeaf(leaf: X509Certificate, atSeconds: number): void {
   const extensions = readCertificateExtensions(leaf.raw);
   checkCertificate(leaf, extensions, atSeconds);
-  // An authority's own key is nobody's identity.
-  if (leaf.ca || extensions.isAuthority || !extensions.maySign) throw new TypeError('leaf');
+  // A CA's own key must not be used as an identity.
+  if (leaf.ca || extensions.isAuthority || !extensions.maySign)
+    throw new TypeError('The leaf is a CA or is not allowed to sign');
 }
 
 function checkCertificate(certificate: X509Certificate, extensions: CertificateExtensions, atSeconds: number): void {
   const at = atSeconds * 1000;
   const isValid = certificate.validFromDate.getTime() <= at && at <= certificate.validToDate.getTime();
-  if (!isValid || !extensions.mayAuthenticateClients) throw new TypeError('validity or purpose');
+  if (!isValid || !extensions.mayAuthenticateClients)
+    throw new TypeError('A certificate is outside its validity period or not for client authentication');
 }
 
-/** The issuer's key is within the key policy and made the signature. */
+/** Returns whether the issuer's key signed the certificate. Throws if that key violates the key policy. */
 function isSignedBy(subject: X509Certificate, issuer: X509Certificate): boolean {
   verifyingKeyOf(issuer.publicKey);
   return subject.verify(issuer.publicKey);

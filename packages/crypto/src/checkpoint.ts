@@ -1,6 +1,6 @@
 /**
- * What checkpoints say of audit records (docs/protocol.md#92-audit-trail-and-checkpoints): the instance's signed word on all of them up to a number, each
- * naming the one before, and the hash over a run of one replica's records.
+ * Audit checkpoints (docs/protocol.md#92-audit-trail-and-checkpoints). A checkpoint is a statement, signed with the
+ * instance key, that contains a hash of each replica's new records and a hash of the previous checkpoint.
  * @module
  */
 import { createHash, type Hash } from 'node:crypto';
@@ -14,27 +14,30 @@ export function signCheckpoint(key: SigningKey, claims: Written<CheckpointClaims
   return signJws({ typ: typ.checkpoint, key, claims });
 }
 
-/** @throws 'bad_encoding', 'bad_proof' */
+/**
+ * Verifies a checkpoint's signature and returns its claims.
+ * @throws 'bad_encoding', 'bad_proof'
+ */
 export function verifyCheckpoint(jws: string, key: VerifyingKey): CheckpointClaims {
   return openJws(jws, { typ: typ.checkpoint, key, claims: checkpointClaims, maximumCharacters: 8192 });
 }
 
-/** What the next checkpoint names as `prev`: the hash of the whole signed text. */
+/** Hashes a whole signed checkpoint. The next checkpoint contains this hash as `prev`. */
 export function checkpointHash(jws: string): string {
   return hash43(jws);
 }
 
-/** SHA-256 of one record as it is stored and written to a sink. */
+/** Computes the SHA-256 digest of an audit record, exactly as it is stored and written to sinks. */
 export function auditRecordDigest(record: Uint8Array | string): Buffer {
   return sha256(record);
 }
 
-/** Grows by one digest at a time and can be asked in between. */
+/** A running hash over the digests of consecutive audit records. Its value can be read at any time. */
 export class AuditRun {
   readonly #hash: Hash = createHash('sha256');
   #records = 0;
 
-  /** Records in the run. */
+  /** The number of records added so far. */
   get records(): number {
     return this.#records;
   }
@@ -44,7 +47,7 @@ export class AuditRun {
     this.#hash.update(digest);
   }
 
-  /** 43 characters. */
+  /** Returns the hash of the records added so far, as 43 base64url characters. */
   value(): string {
     return this.#hash.copy().digest('base64url');
   }

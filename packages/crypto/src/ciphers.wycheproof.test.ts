@@ -1,4 +1,7 @@
-/** Wycheproof: AES-GCM, key wrap, OAEP, HKDF and HMAC as this package calls them, or as jose calls them for it. @module */
+/**
+ * Runs the Wycheproof vectors for AES-GCM, key wrap, OAEP, HKDF and HMAC, called as this package or jose calls them.
+ * @module
+ */
 import { constants, createPrivateKey, privateDecrypt, webcrypto, type KeyObject } from 'node:crypto';
 import { compactDecrypt } from 'jose';
 import { encodeBase64url, encodeUtf8 } from '@letterlock/protocol';
@@ -57,18 +60,18 @@ const keyWrap = {
   file: 'aes_wrap_test',
   schema: 'keywrap_test_schema_v1.json',
   flags: ['CounterOverflow', 'EmptyKey', 'InvalidWrappingSize', 'ModifiedIv', 'Normal', 'ShortKey', 'WrongDataSize'],
-  // Only 256-bit keys wrap only 256-bit keys here.
+  // We only ever wrap 256-bit keys with 256-bit keys.
   takes: (vector: WycheproofTest, group: WycheproofGroup) =>
     group['keySize'] === 256 && bytesOf(vector, 'msg').length === 32,
 };
 runWycheproof({
   ...keyWrap,
-  /** The unwrapping that jose does inside ECDH-ES+A256KW, reached by its A256KW. */
+  /** Uses A256KW to reach the unwrapping code that jose also uses for ECDH-ES+A256KW. */
   accepts: async (vector) => {
     const [key, msg, ct] = ['key', 'msg', 'ct'].map((name) => bytesOf(vector, name));
     const head = encodeBase64url(encodeUtf8(JSON.stringify({ alg: 'A256KW', enc: 'A256GCM' })));
     if (msg!.length !== 32) {
-      // What is wrapped is no content key: any success would be a key of another length.
+      // The wrapped value is not a valid content key, so success would mean accepting a key of the wrong length.
       await compactDecrypt(
         [head, encodeBase64url(ct!), 'A'.repeat(16), 'AAAA', 'A'.repeat(22)].join('.'),
         key!,
@@ -108,14 +111,14 @@ for (const file of [
       'SmallIntegerCiphertext',
       'SmallModulus',
     ],
-    // RSA-OAEP-256: SHA-256 twice, no label, on a key within the policy.
+    // We accept only RSA-OAEP-256: SHA-256 for both hashes, no label, and a key within the policy.
     takes: (vector, group) =>
       group['sha'] === 'SHA-256' &&
       group['mgfSha'] === 'SHA-256' &&
       vector['label'] === '' &&
       Number(group['keySize']) >= 2048 &&
       Number(group['keySize']) <= 4096,
-    /** The call that jose makes for RSA-OAEP-256, on a key that our import gave; and a card's bare RSA step with our decoding. */
+    /** Tests both decryption paths: the Web Crypto call that jose makes, and a raw RSA step with our own unpadding. */
     accepts: async (vector, group) => {
       const privateKey = createPrivateKey({ key: bytesOf(group, 'privateKeyPkcs8'), type: 'pkcs8', format: 'der' });
       const key = openingKeyOf(privateKey).keyObject;
@@ -123,7 +126,7 @@ for (const file of [
       const ours = decryptInSteps(key, ciphertext);
       const cryptoKey = key.toCryptoKey({ name: 'RSA-OAEP', hash: 'SHA-256' }, false, ['decrypt']);
       const plaintext = await subtle.decrypt({ name: 'RSA-OAEP' }, cryptoKey, ciphertext).catch(() => undefined);
-      // One that only one of the two accepts is a false accept or a refusal, as the vector has it.
+      // If only one path accepts, report the outcome that contradicts the vector, so that the test fails.
       if (ours === undefined || plaintext === undefined) {
         return vector.result === 'invalid' && (ours !== undefined || plaintext !== undefined);
       }

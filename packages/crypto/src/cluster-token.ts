@@ -1,6 +1,6 @@
 /**
- * ServiceAccount tokens of a Kubernetes cluster: reads the cluster's signing keys, and what one of them has signed. The key
- * decides the algorithm, never the token.
+ * Verifies Kubernetes ServiceAccount tokens against a cluster's signing keys. The algorithm always comes from the key,
+ * never from the token.
  * @mutated
  * @module
  */
@@ -9,22 +9,25 @@ import { decodeIfCanonical, fieldsOf, limits, ProblemError } from '@letterlock/p
 
 /** A key that a cluster signs tokens with. */
 export interface ClusterKey {
-  /** As the cluster names it. */
+  /** The key ID that the cluster publishes. */
   readonly kid: string;
   readonly algorithm: keyof typeof digests;
   readonly keyObject: KeyObject;
-  /** Public members alone, to be kept. */
+  /** The public members of the key, which are safe to store. */
   readonly jwk: Readonly<Record<string, string>>;
 }
 
-/** What a token says, as JSON; by which key it is signed. */
+/** The claims of a verified token, and the ID of the key that signed it. */
 export interface ClusterToken {
   readonly claims: Readonly<Record<string, unknown>>;
   readonly kid: string;
 }
 
 const digests = { RS256: 'sha256', ES256: 'sha256', ES384: 'sha384', ES512: 'sha512' } as const;
-/** The algorithm of each kind of key. @source RFC 7518 §3.3, §3.4 */
+/**
+ * The signature algorithm for each key type.
+ * @source RFC 7518 §3.3, §3.4
+ */
 const algorithms: Readonly<Record<string, ClusterKey['algorithm']>> = {
   RSA: 'RS256',
   'P-256': 'ES256',
@@ -32,18 +35,27 @@ const algorithms: Readonly<Record<string, ClusterKey['algorithm']>> = {
   'P-521': 'ES512',
 };
 const members = ['kty', 'crv', 'x', 'y', 'n', 'e'] as const;
-const leastModulusBits = 2048;
-const mostKeys = 32;
+const minModulusBits = 2048;
+const maxKeys = 32;
 
-/** The keys of a JWK Set that sign tokens; keys of other kinds are left out. @throws 'bad_key' where none is left */
+/**
+ * Reads the token signing keys from a JWK Set, and skips all other keys.
+ * @throws 'bad_key' if the set has no usable key.
+ */
 export function readClusterKeys(jwks: unknown): readonly ClusterKey[] {
   const { keys } = fieldsOf(jwks);
-  const found = Array.isArray(keys) && keys.length <= mostKeys ? keys.flatMap((each) => readKey(each) ?? []) : [];
+  const found = Array.isArray(keys) && keys.length <= maxKeys ? keys.flatMap((each) => readKey(each) ?? []) : [];
   if (found.length > 0) return found;
-  throw new ProblemError('bad_key', { reason: 'cluster_keys', detail: 'No key of the set signs tokens of a cluster' });
+  throw new ProblemError('bad_key', {
+    reason: 'cluster_keys',
+    detail: 'The JWK Set has no usable key for verifying ServiceAccount tokens',
+  });
 }
 
-/** Reads a token that one of the keys has signed; what it says is the caller's to judge. @throws 'bad_encoding', 'bad_proof' */
+/**
+ * Verifies a token's signature and returns its claims. The caller must validate the claims.
+ * @throws 'bad_encoding', 'bad_proof'
+ */
 export function openClusterToken(token: string, keys: readonly ClusterKey[]): ClusterToken {
   const parts = token.length > limits.attestationBytes ? [] : token.split('.');
   const [header, payload, signature] = parts.map((part) => decodeIfCanonical(part));
@@ -66,13 +78,13 @@ function readKey(value: unknown): ClusterKey | undefined {
   const algorithm = algorithms[String(kty === 'EC' ? crv : kty)];
   if (typeof kid !== 'string' || kid === '' || kid.length > 256 || algorithm === undefined) return undefined;
   if ((use !== undefined && use !== 'sig') || (alg !== undefined && alg !== algorithm)) return undefined;
-  // A private key that somebody has put into a set must not be kept.
+  // Copy only the public members, so that a private key that ended up in the set is never stored.
   const jwk = Object.fromEntries(
     members.flatMap((name) => (typeof all[name] === 'string' ? [[name, all[name]] as const] : [])),
   );
   try {
     const keyObject = createPublicKey({ key: jwk, format: 'jwk' });
-    if (kty === 'RSA' && (keyObject.asymmetricKeyDetails?.modulusLength ?? 0) < leastModulusBits) return undefined;
+    if (kty === 'RSA' && (keyObject.asymmetricKeyDetails?.modulusLength ?? 0) < minModulusBits) return undefined;
     return { kid, algorithm, keyObject, jwk: { ...jwk, kid } };
   } catch {
     return undefined;
@@ -84,11 +96,14 @@ function parse(bytes: Uint8Array): Readonly<Record<string, unknown>> {
     const value: unknown = JSON.parse(new TextDecoder('utf-8', { fatal: true }).decode(bytes));
     if (typeof value === 'object' && value !== null && !Array.isArray(value)) return fieldsOf(value);
   } catch {
-    // Said below.
+    // Fall through to the error below.
   }
   throw malformed();
 }
 
 function malformed(): ProblemError {
-  return new ProblemError('bad_encoding', { reason: 'cluster_token_form', detail: 'This is no token of a cluster' });
+  return new ProblemError('bad_encoding', {
+    reason: 'cluster_token_form',
+    detail: 'This is not a Kubernetes ServiceAccount token',
+  });
 }

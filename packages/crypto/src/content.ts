@@ -1,4 +1,7 @@
-/** What stands inside an envelope: one line of canonical metadata, a newline, the bytes. @module */
+/**
+ * Encodes the plaintext inside an envelope: one line of canonical JSON metadata, followed by the content.
+ * @module
+ */
 import {
   canonicalBytes,
   object,
@@ -10,23 +13,29 @@ import {
   type Written,
 } from '@letterlock/protocol';
 
-/** Longest name and content type, bytes, and longest line that they can make. */
+/** The maximum sizes of the name or media type, and of the whole metadata line. */
 const metadataTextBytes = 1024;
 const metadataLineBytes = 16_384;
 const newline = 0x0a;
 
 const metadata = object({ name: optional(text(metadataTextBytes)), type: optional(text(metadataTextBytes)) });
-/** `name`: a file name for display; `type`: a media type. */
+/** Describes an envelope's content. `name` is a file name for display, and `type` is a media type. */
 export type ContentMetadata = ReturnType<typeof metadata>;
 
-/** Puts the metadata line before the bytes. The result is a secret of the caller. @throws 'bad_encoding' */
+/**
+ * Prepends the metadata line to the content. The result contains the secret, so the caller must erase it.
+ * @throws 'bad_encoding'
+ */
 export function encodeContent(about: Written<ContentMetadata>, bytes: Uint8Array): Uint8Array {
   const line = canonicalBytes({ name: about.name, type: about.type });
   readClaims(metadata, line);
   return concatBytes([line, Uint8Array.of(newline), bytes]);
 }
 
-/** Splits again; `content` is a view of the bytes given. @throws 'bad_encoding' */
+/**
+ * Splits a plaintext into metadata and content. `content` is a view of the input.
+ * @throws 'bad_encoding'
+ */
 export function decodeContent(bytes: Uint8Array): ContentMetadata & { readonly content: Uint8Array } {
   const end = bytes.subarray(0, metadataLineBytes).indexOf(newline);
   if (end < 0) {

@@ -1,6 +1,6 @@
 /**
- * Which coordinates are the one good spelling of a public point: on the curve, reduced, not of small order. For public points
- * only: the arithmetic is not constant-time.
+ * Checks that elliptic curve points are valid and canonically encoded. Use these functions only for public keys,
+ * because the arithmetic is not constant-time.
  * @module
  */
 
@@ -24,19 +24,25 @@ const smallOrderY = new Set([
   55188659117513257062467267217118295137698188065244968500265048394206261417927n,
 ]);
 
-/** A canonical u-coordinate of large order: X25519 ignores the top bit and reduces, so one key would have more spellings. */
+/**
+ * Returns whether an X25519 u-coordinate is canonical and not of small order. X25519 ignores the top bit and reduces
+ * its input, so one key would otherwise have several encodings.
+ */
 export function isGoodMontgomeryPoint(bytes: Uint8Array): boolean {
   const u = bigEndian(bytes.toReversed());
   return u < prime && !smallOrderU.has(u);
 }
 
-/** A canonical y-coordinate (under the sign bit) of a point of large order. */
+/** Returns whether an Ed25519 y-coordinate, ignoring the sign bit, is canonical and not of small order. */
 export function isGoodEdwardsPoint(bytes: Uint8Array): boolean {
   const y = bigEndian(bytes.toReversed()) & belowTopBit;
   return y < prime && !smallOrderY.has(y);
 }
 
-/** p and b of y² = x³ − 3x + b. @source NIST SP 800-186 §3.2.1.3, §3.2.1.4 */
+/**
+ * The parameters p and b of each curve y² = x³ − 3x + b.
+ * @source NIST SP 800-186 §3.2.1.3, §3.2.1.4
+ */
 const weierstrassCurves = {
   'P-256': {
     bytes: 32,
@@ -50,7 +56,10 @@ const weierstrassCurves = {
   },
 } as const;
 
-/** Whether big-endian coordinates of full length are a point of the curve; a few microseconds, where an import takes twenty. */
+/**
+ * Returns whether full-length, big-endian coordinates are a point on the curve. This takes a few microseconds, while
+ * importing the key would take twenty.
+ */
 export function isGoodWeierstrassPoint(curve: 'P-256' | 'P-384', xBytes: Uint8Array, yBytes: Uint8Array): boolean {
   const { bytes, p, b } = weierstrassCurves[curve];
   if (xBytes.length !== bytes || yBytes.length !== bytes) return false;

@@ -1,12 +1,15 @@
-/** The strict reader of DER. @module */
+/**
+ * Tests the strict DER parser.
+ * @module
+ */
 import { describe, expect, test } from '@jest/globals';
-import { booleanOf, childrenOf, derTags, objectIdentifierOf, readDer, smallIntegerOf } from './der.ts';
+import { readBoolean, readChildren, derTags, readObjectIdentifier, readDer, readSmallInteger } from './der.ts';
 
 const hex = (text: string): Buffer => Buffer.from(text.replaceAll(' ', ''), 'hex');
 const first = (text: string) => readDer(hex(text))[0]!;
 
 describe('readDer()', () => {
-  test('reads elements one after the other', () => {
+  test('parses consecutive elements', () => {
     expect(readDer(hex('0101ff 0500 3003020105')).map(({ tag, content }) => [tag, content.length])).toEqual([
       [1, 1],
       [5, 0],
@@ -22,47 +25,47 @@ describe('readDer()', () => {
     { name: 'a leading zero in the length', bytes: Buffer.concat([hex('048200ff'), Buffer.alloc(255)]) },
     { name: 'a length of four octets', bytes: hex('0484000000ff') },
     { name: 'a truncated length', bytes: hex('0482ff') },
-    { name: 'a truncated content', bytes: hex('0405aabb') },
-    { name: 'a tag alone', bytes: hex('04') },
+    { name: 'truncated content', bytes: hex('0405aabb') },
+    { name: 'a tag without a length', bytes: hex('04') },
     { name: 'a high tag number', bytes: hex('1f0100') },
-  ])('refuses $name', ({ bytes }) => {
+  ])('rejects $name', ({ bytes }) => {
     expect(() => readDer(bytes)).toThrow('DER: ');
   });
 });
 
-describe('values', () => {
+describe('DER value parsing', () => {
   test.each([
-    { name: 'two arcs', read: objectIdentifierOf, bytes: '0603551d0f', value: '2.5.29.15' },
-    { name: 'long arcs', read: objectIdentifierOf, bytes: '06082a8648ce3d040302', value: '1.2.840.10045.4.3.2' },
-    { name: 'an arc of zero', read: objectIdentifierOf, bytes: '0604551d2500', value: '2.5.29.37.0' },
-    { name: 'zero', read: smallIntegerOf, bytes: '020100', value: 0 },
-    { name: 'one octet', read: smallIntegerOf, bytes: '02017f', value: 127 },
-    { name: 'a sign octet', read: smallIntegerOf, bytes: '02020080', value: 128 },
-    { name: 'four octets', read: smallIntegerOf, bytes: '02047fffffff', value: 2_147_483_647 },
-    { name: 'true', read: booleanOf, bytes: '0101ff', value: true },
-    { name: 'false', read: booleanOf, bytes: '010100', value: false },
+    { name: 'two arcs', read: readObjectIdentifier, bytes: '0603551d0f', value: '2.5.29.15' },
+    { name: 'long arcs', read: readObjectIdentifier, bytes: '06082a8648ce3d040302', value: '1.2.840.10045.4.3.2' },
+    { name: 'an arc of zero', read: readObjectIdentifier, bytes: '0604551d2500', value: '2.5.29.37.0' },
+    { name: 'zero', read: readSmallInteger, bytes: '020100', value: 0 },
+    { name: 'one octet', read: readSmallInteger, bytes: '02017f', value: 127 },
+    { name: 'a sign octet', read: readSmallInteger, bytes: '02020080', value: 128 },
+    { name: 'four octets', read: readSmallInteger, bytes: '02047fffffff', value: 2_147_483_647 },
+    { name: 'true', read: readBoolean, bytes: '0101ff', value: true },
+    { name: 'false', read: readBoolean, bytes: '010100', value: false },
   ])('reads $name', ({ read, bytes, value }) => {
     expect(read(first(bytes))).toBe(value);
   });
 
   test.each([
-    { name: 'a truncated arc', read: objectIdentifierOf, bytes: '06022787' },
-    { name: 'an empty object identifier', read: objectIdentifierOf, bytes: '0600' },
-    { name: 'an arc with leading zeros', read: objectIdentifierOf, bytes: '06032a8001' },
-    { name: 'an arc beyond 2^40', read: objectIdentifierOf, bytes: '06092affffffffffffff7f' },
-    { name: 'octets for an object identifier', read: objectIdentifierOf, bytes: '040100' },
-    { name: 'an integer with a leading zero', read: smallIntegerOf, bytes: '02020001' },
-    { name: 'a negative integer', read: smallIntegerOf, bytes: '0201ff' },
-    { name: 'an empty integer', read: smallIntegerOf, bytes: '0200' },
-    { name: 'an integer of five octets', read: smallIntegerOf, bytes: '02050100000000' },
-    { name: 'another true', read: booleanOf, bytes: '010101' },
-    { name: 'a boolean of two octets', read: booleanOf, bytes: '0102ffff' },
-  ])('refuses $name', ({ read, bytes }) => {
+    { name: 'a truncated arc', read: readObjectIdentifier, bytes: '06022787' },
+    { name: 'an empty object identifier', read: readObjectIdentifier, bytes: '0600' },
+    { name: 'an arc with leading zeros', read: readObjectIdentifier, bytes: '06032a8001' },
+    { name: 'an arc beyond 2^40', read: readObjectIdentifier, bytes: '06092affffffffffffff7f' },
+    { name: 'an octet string in place of an object identifier', read: readObjectIdentifier, bytes: '040100' },
+    { name: 'an integer with a leading zero', read: readSmallInteger, bytes: '02020001' },
+    { name: 'a negative integer', read: readSmallInteger, bytes: '0201ff' },
+    { name: 'an empty integer', read: readSmallInteger, bytes: '0200' },
+    { name: 'an integer of five octets', read: readSmallInteger, bytes: '02050100000000' },
+    { name: 'a boolean that is neither 0x00 nor 0xff', read: readBoolean, bytes: '010101' },
+    { name: 'a boolean of two octets', read: readBoolean, bytes: '0102ffff' },
+  ])('rejects $name', ({ read, bytes }) => {
     expect(() => read(first(bytes))).toThrow('DER: ');
   });
 
-  test('another element than expected is refused', () => {
-    expect(() => childrenOf(first('0500'), derTags.sequence)).toThrow('DER: another element');
-    expect(() => childrenOf(undefined, derTags.sequence)).toThrow('DER: another element');
+  test('rejects a missing element or one with an unexpected tag', () => {
+    expect(() => readChildren(first('0500'), derTags.sequence)).toThrow('DER: unexpected element');
+    expect(() => readChildren(undefined, derTags.sequence)).toThrow('DER: unexpected element');
   });
 });

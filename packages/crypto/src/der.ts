@@ -1,12 +1,18 @@
-/** A small strict reader of DER: definite minimal lengths, no bytes left over, low tag numbers. @module */
+/**
+ * A small, strict DER parser. It accepts only definite, minimal lengths and low tag numbers.
+ * @module
+ */
 
-/** One element: identifier octet and content octets. */
+/** One DER element, with its tag and its content bytes. */
 export interface DerElement {
   readonly tag: number;
   readonly content: Uint8Array;
 }
 
-/** @source X.690 */
+/**
+ * The identifier bytes of the ASN.1 types that certificates use.
+ * @source X.690
+ */
 export const derTags = {
   boolean: 0x01,
   integer: 0x02,
@@ -22,7 +28,10 @@ export const derTags = {
   extensions: 0xa3,
 } as const;
 
-/** Reads all elements that stand in these bytes, one after the other. @throws TypeError if they are not DER. */
+/**
+ * Parses a sequence of consecutive DER elements.
+ * @throws TypeError if the bytes are not valid DER.
+ */
 export function readDer(bytes: Uint8Array): readonly DerElement[] {
   const elements: DerElement[] = [];
   let at = 0;
@@ -38,42 +47,57 @@ export function readDer(bytes: Uint8Array): readonly DerElement[] {
   return elements;
 }
 
-/** The elements inside a constructed element of this tag. @throws TypeError */
-export function childrenOf(element: DerElement | undefined, tag: number): readonly DerElement[] {
-  return readDer(contentOf(element, tag));
+/**
+ * Parses the children of a constructed element.
+ * @throws TypeError if the element is missing, malformed or has a different tag.
+ */
+export function readChildren(element: DerElement | undefined, tag: number): readonly DerElement[] {
+  return readDer(readContent(element, tag));
 }
 
-/** Content of an element that must have this tag. @throws TypeError */
-export function contentOf(element: DerElement | undefined, tag: number): Uint8Array {
-  if (element?.tag !== tag) throw new TypeError('DER: another element was expected');
+/**
+ * Returns the content bytes of an element.
+ * @throws TypeError if the element is missing or has a different tag.
+ */
+export function readContent(element: DerElement | undefined, tag: number): Uint8Array {
+  if (element?.tag !== tag) throw new TypeError('DER: unexpected element');
   return element.content;
 }
 
-/** A boolean in its only DER form. @throws TypeError */
-export function booleanOf(element: DerElement): boolean {
-  const content = contentOf(element, derTags.boolean);
-  if (content.length !== 1 || (content[0] !== 0 && content[0] !== 0xff)) throw new TypeError('DER: boolean');
+/**
+ * Parses a boolean, which DER encodes as 0x00 or 0xff.
+ * @throws TypeError
+ */
+export function readBoolean(element: DerElement): boolean {
+  const content = readContent(element, derTags.boolean);
+  if (content.length !== 1 || (content[0] !== 0 && content[0] !== 0xff)) throw new TypeError('DER: invalid boolean');
   return content[0] === 0xff;
 }
 
-/** A non-negative integer below 2^31. @throws TypeError */
-export function smallIntegerOf(element: DerElement | undefined): number {
-  const content = contentOf(element, derTags.integer);
+/**
+ * Parses a non-negative integer below 2^31.
+ * @throws TypeError
+ */
+export function readSmallInteger(element: DerElement | undefined): number {
+  const content = readContent(element, derTags.integer);
   const isMinimal = content.length === 1 || !(content[0] === 0 && content[1]! < 0x80);
   if (content.length === 0 || content.length > 4 || content[0]! >= 0x80 || !isMinimal) {
-    throw new TypeError('DER: integer');
+    throw new TypeError('DER: invalid integer');
   }
   return content.reduce((value, byte) => value * 256 + byte, 0);
 }
 
-/** Dotted form of an object identifier. @throws TypeError */
-export function objectIdentifierOf(element: DerElement | undefined): string {
-  const content = contentOf(element, derTags.objectIdentifier);
+/**
+ * Parses an object identifier into dotted notation.
+ * @throws TypeError
+ */
+export function readObjectIdentifier(element: DerElement | undefined): string {
+  const content = readContent(element, derTags.objectIdentifier);
   const arcs: number[] = [];
   let value = 0;
   for (const [index, byte] of content.entries()) {
     const isFirst = index === 0 || content[index - 1]! < 0x80;
-    if ((isFirst && byte === 0x80) || value > 2 ** 40) throw new TypeError('DER: object identifier');
+    if ((isFirst && byte === 0x80) || value > 2 ** 40) throw new TypeError('DER: invalid object identifier');
     value = value * 128 + (byte & 0x7f);
     if (byte < 0x80) {
       arcs.push(value);
@@ -81,7 +105,7 @@ export function objectIdentifierOf(element: DerElement | undefined): string {
     }
   }
   const first = arcs.shift();
-  if (first === undefined || content.at(-1)! >= 0x80) throw new TypeError('DER: object identifier');
+  if (first === undefined || content.at(-1)! >= 0x80) throw new TypeError('DER: invalid object identifier');
   const root = Math.min(Math.floor(first / 40), 2);
   return [root, first - root * 40, ...arcs].join('.');
 }
@@ -93,7 +117,7 @@ function readLength(bytes: Uint8Array, at: number): { readonly length: number; r
   let length = 0;
   for (let index = 1; index <= count; index += 1) length = length * 256 + (bytes[at + index] ?? Number.NaN);
   const minimum = count === 1 ? 0x80 : 256 ** (count - 1);
-  // Also false for NaN: the length itself is truncated. Without octets it is indefinite, and 0 is too small.
-  if (!(length >= minimum)) throw new TypeError('DER: length');
+  // This also rejects a truncated length, which is NaN, and an indefinite length, which is 0 here.
+  if (!(length >= minimum)) throw new TypeError('DER: invalid length');
   return { length, headerEnd: at + 1 + count };
 }

@@ -1,4 +1,7 @@
-/** Envelopes: form, hashes and the writer's signature, without any secret. @module */
+/**
+ * Tests the envelope checks that need no secret key: format, hashes and the writer's signature.
+ * @module
+ */
 import { describe, expect, test } from '@jest/globals';
 import {
   canonicalize,
@@ -46,7 +49,7 @@ const check = (changed: Envelope, by = writer) => {
   verifyEnvelope(readEnvelope(changed), publicOf(by));
 };
 
-/** The envelope with another header document; the writer signs again, as only he could. */
+/** Returns the envelope with a modified header and a new, valid signature. */
 function withHdr(changes: Record<string, unknown>, sign = writer): Envelope {
   const members = Object.entries({ ...header, ...changes }).filter(([, value]) => value !== undefined);
   const document = canonicalize(Object.fromEntries(members));
@@ -72,7 +75,7 @@ describe('sealEnvelope()', () => {
     verifyEnvelope(read, publicOf(writer));
   });
 
-  test('keeps the id that it is given and makes a new one otherwise', async () => {
+  test('uses the given ID, and otherwise generates a new one', async () => {
     const id = randomIdentifier();
     expect((await seal({ ...once, id })).header.id).toBe(id);
     expect((await seal(once)).header.id).not.toBe((await seal(once)).header.id);
@@ -84,13 +87,13 @@ describe('sealEnvelope()', () => {
     expect(first.header.kc).not.toBe(second.header.kc);
   });
 
-  test('takes SecretBytes and leaves them to the caller', async () => {
+  test('accepts SecretBytes and does not dispose of them', async () => {
     const content = SecretBytes.copy(Buffer.from('hunter2'));
     await sealEnvelope({ header: once, content, recipients: [publicOfOpening(encryption)], writer });
     expect(Buffer.from(content.expose()).toString()).toBe('hunter2');
   });
 
-  test('is as large as the specification says: about 1.7 KB for one P-256 reader, 3.3 KB for three', async () => {
+  test('stays within the specified sizes: about 1.7 KB for one P-256 reader and 3.3 KB for three', async () => {
     const others = [1, 2].map(() => ({
       id: generateSigningKey().thumbprint,
       key: publicOfOpening(generateOpeningKey()),
@@ -104,18 +107,18 @@ describe('sealEnvelope()', () => {
   });
 
   test.each([
-    { name: 'more content than 512 KiB', change: {}, content: Buffer.alloc(524_289), code: 'too_large' },
+    { name: 'content larger than 512 KiB', change: {}, content: Buffer.alloc(524_289), code: 'too_large' },
     { name: 'a wrap without expiry', change: { exp: undefined }, code: 'bad_envelope' },
     { name: 'a wrap for two readers', change: { rcp: [...once.rcp, `k:${thief.thumbprint}`] }, code: 'bad_envelope' },
-    { name: 'a path that is none', change: { path: '../x' }, code: 'bad_encoding' },
+    { name: 'an invalid path', change: { path: '../x' }, code: 'bad_encoding' },
     { name: 'a window beyond its limit', change: { win: 901 }, code: 'bad_encoding' },
-  ])('refuses $name', async ({ change, content = Buffer.from('x'), code }) => {
+  ])('rejects $name', async ({ change, content = Buffer.from('x'), code }) => {
     const changed = { ...once, ...change } as EnvelopeToSeal;
     const call = () => sealEnvelope({ header: changed, content, recipients: [publicOfOpening(encryption)], writer });
     await expect(refusalOf(call)).resolves.toMatchObject({ code });
   });
 
-  test('throws a caller its bug: recipient keys that do not fit the recipients', async () => {
+  test('throws when the number of keys does not match the recipients', async () => {
     await expect(seal(once, [])).rejects.toThrow('Cannot seal: got 0 recipient keys, need 1');
     await expect(seal(headerOf('kv', 'svc', ''), [])).rejects.toThrow('need 1');
   });
@@ -130,7 +133,7 @@ describe('slots', () => {
     { mode: 'svc', rcp: [selector], slots: 1, index: -1 },
     { mode: 'svc', rcp: [selector, `${selector}-2`], slots: 1, index: -1 },
     { mode: 'svc', rcp: [selector, `${selector}-2`, k('b'), k('a')], slots: 3, index: 2 },
-  ])('$mode for $rcp: $slots slots, the reader in slot $index', ({ mode, rcp, slots, index }) => {
+  ])('$mode mode for $rcp has $slots slots, with the reader at index $index', ({ mode, rcp, slots, index }) => {
     expect(expectedSlots({ mode, rcp })).toBe(slots);
     expect(slotIndexOf({ mode, rcp }, `${'a'.repeat(42)}A`)).toBe(index);
   });
@@ -155,7 +158,7 @@ describe('readEnvelope()', () => {
 
   test.each<{ name: string; changed: Envelope; reason: string; code?: string }>([
     { name: 'no slot', changed: { ...envelope, slots: [] }, reason: 'envelope_recipient' },
-    { name: 'a slot too many', changed: { ...envelope, slots: [slot, slot] }, reason: 'envelope_recipient' },
+    { name: 'an extra slot', changed: { ...envelope, slots: [slot, slot] }, reason: 'envelope_recipient' },
     {
       name: 'RSA1_5',
       changed: withSlot(withHeader(slot, { alg: 'RSA1_5', epk: undefined })),
@@ -180,7 +183,7 @@ describe('readEnvelope()', () => {
     { name: 'zip in a slot', changed: withSlot(withHeader(slot, { zip: 'DEF' })), reason: 'envelope_zip' },
     { name: 'crit in a slot', changed: withSlot(withHeader(slot, { crit: ['x'] })), reason: 'envelope_malformed' },
     {
-      name: 'a member twice',
+      name: 'a duplicate header member',
       changed: withSlot(withRawHeader(slot, `{"eh":"a",${JSON.stringify(joseHeader(slot)).slice(1)}`)),
       reason: 'envelope_malformed',
     },
@@ -201,7 +204,7 @@ describe('readEnvelope()', () => {
       reason: 'envelope_key',
     },
     {
-      name: 'an ephemeral key of another curve under this name',
+      name: 'a P-384 ephemeral key labelled as P-256',
       changed: withSlot(withHeader(slot, { epk: { ...p384, crv: 'P-256' } })),
       reason: 'envelope_key',
     },
@@ -236,7 +239,7 @@ describe('readEnvelope()', () => {
       reason: 'envelope_key',
     },
     {
-      name: 'an ephemeral key with more members',
+      name: 'an ephemeral key with extra members',
       changed: withSlot(withHeader(slot, { epk: { ...epk, d: 'AAAA' } })),
       reason: 'envelope_key',
     },
@@ -246,7 +249,7 @@ describe('readEnvelope()', () => {
       reason: 'envelope_key',
     },
     {
-      name: 'an ephemeral key that signs',
+      name: 'an Ed25519 ephemeral key',
       changed: withSlot(withHeader(slot, { epk: { kty: 'OKP', crv: 'Ed25519', x: epk['x'] } })),
       reason: 'envelope_key',
     },
@@ -300,12 +303,12 @@ describe('readEnvelope()', () => {
       code: 'bad_encoding',
     },
     {
-      name: 'a header beyond 8 KiB',
+      name: 'a header larger than 8 KiB',
       changed: { ...envelope, hdr: encodeBase64url(new Uint8Array(8193)) },
       reason: 'envelope_header_too_long',
     },
     { name: 'a stream, which is reserved', changed: withHdr({ enc: 'stream' }), reason: 'envelope_stream' },
-  ])('refuses $name', async ({ changed, reason, code = 'bad_envelope' }) => {
+  ])('rejects $name', async ({ changed, reason, code = 'bad_envelope' }) => {
     await expect(refusalOf(() => readEnvelope(changed))).resolves.toMatchObject({ code, reason });
   });
 
@@ -333,15 +336,20 @@ describe('verifyEnvelope()', () => {
       changed: { ...envelope, sig: withFlippedBit(envelope.sig, 2, 1) },
       reason: 'signature_invalid',
     },
-    { name: 'another writer asked for', changed: envelope, by: thief, reason: 'envelope_writer' },
     {
-      name: 'a thief who strips the signature and signs as his own',
+      name: 'an envelope from a different writer than expected',
+      changed: envelope,
+      by: thief,
+      reason: 'envelope_writer',
+    },
+    {
+      name: 'an envelope that an attacker re-signed as their own',
       changed: signed(envelope, eh, thief),
       by: thief,
       reason: 'envelope_writer',
     },
     {
-      name: 'a thief who signs in the name of the writer',
+      name: "an attacker's signature in place of the writer's",
       changed: signed(envelope, eh, thief),
       reason: 'signature_invalid',
     },
@@ -370,7 +378,7 @@ describe('verifyEnvelope()', () => {
       changed: statement({ eh, ph, sh, more: 1 }),
       reason: 'envelope_malformed',
     },
-  ])('refuses $name', async ({ changed, by, reason }) => {
+  ])('rejects $name', async ({ changed, by, reason }) => {
     await expect(
       refusalOf(() => {
         check(changed, by);
@@ -379,7 +387,7 @@ describe('verifyEnvelope()', () => {
   });
 
   test.each(['path', 'ver', 'exp', 'iat', 'win', 'id', 'kc', 'rcp', 'wrt'])(
-    'a changed %s in the header breaks slot, payload and signature at once',
+    'rejects a header with a changed %s, even if the writer signs it again',
     async (name) => {
       const changes: Record<string, unknown> = {
         path: 'team-b/x',
@@ -404,7 +412,7 @@ describe('verifyEnvelope()', () => {
 });
 
 describe('a transplanted slot', () => {
-  test('of mode svc does not fit an envelope of the thief, although his signature verifies', async () => {
+  test("is rejected in an attacker's svc envelope, even though the attacker's signature is valid", async () => {
     const bindingKey = generateOpeningKey();
     const victim = await seal(headerOf('kv', 'svc', ''), [publicOfOpening(bindingKey)]);
     const own = await seal(
@@ -422,7 +430,7 @@ describe('a transplanted slot', () => {
         check(transplanted, thief);
       }),
     ).resolves.toMatchObject({ code: 'bad_envelope', reason: 'envelope_hash' });
-    // Naming the thief's header in the slot breaks the slot itself: the header is its associated data.
+    // Changing the slot to name the attacker's header breaks decryption, because its header is associated data.
     const renamed = withHeader(victim.envelope.slots[0]!, { eh: own.eh });
     await expect(refusalOf(() => openJwe(renamed, { typ: typ.slot, key: bindingKey }))).resolves.toMatchObject({
       reason: 'slot_open',
@@ -431,6 +439,6 @@ describe('a transplanted slot', () => {
   });
 });
 
-test('the header bytes are those that were hashed', () => {
+test('the header hash is the hash of the encoded header bytes', () => {
   expect(hash43(decodeBase64url(envelope.hdr))).toBe(eh);
 });

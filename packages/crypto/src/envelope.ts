@@ -1,4 +1,8 @@
-/** Envelopes (docs/protocol.md#5-envelope): header, key slots, payload, and the writer's signature over their hashes. @module */
+/**
+ * Creates and verifies envelopes (docs/protocol.md#5-envelope). An envelope consists of a header, key slots, a payload,
+ * and the writer's signature over their hashes.
+ * @module
+ */
 import {
   canonicalBytes,
   checkJwe,
@@ -30,7 +34,7 @@ const signatureCharacters = 8192;
 const slotCharacters = 4096;
 const keyManagementNames: readonly string[] = ['ECDH-ES+A256KW', 'RSA-OAEP-256'];
 
-/** What a writer decides; `id` is random unless given, `wrt` is the writer's thumbprint. */
+/** The header fields that the writer chooses. `id` defaults to a random value. */
 export interface EnvelopeToSeal {
   readonly id?: string | undefined;
   readonly kind: 'once' | 'kv';
@@ -44,7 +48,10 @@ export interface EnvelopeToSeal {
   readonly bnd?: string | undefined;
 }
 
-/** An envelope whose form and limits are right. `eh`, `ph`, `sh` are SHA-256 as 43 characters. */
+/**
+ * An envelope that has passed the format and size checks. `eh`, `ph` and `sh` are the base64url SHA-256 hashes of its
+ * header, payload and slots.
+ */
 export interface ReadEnvelope {
   readonly header: EnvelopeHeader;
   readonly headerBytes: Uint8Array;
@@ -52,27 +59,29 @@ export interface ReadEnvelope {
   readonly ph: string;
   readonly sh: readonly string[];
   readonly slotKids: readonly string[];
-  /** The writer's statement, not yet verified. */
+  /** The writer's signature, which has not been verified yet. */
   readonly signature: ParsedJws;
 }
 
 /**
- * Seals content. e2e: `recipients[i]` is the encryption key of `rcp[i]`; svc: the binding's key, then one for each `k:` entry.
- * @throws TypeError if recipients and `rcp` do not fit together, 'too_large' above 512 KiB, 'bad_encoding' or 'bad_envelope' for the header.
+ * Encrypts content into a signed envelope. In `e2e` mode, `recipients[i]` is the encryption key of `rcp[i]`. In `svc`
+ * mode, `recipients` is the binding's key followed by one key for each `k:` entry.
+ * @throws TypeError if `recipients` does not match `rcp`, 'too_large' above 512 KiB, and 'bad_encoding' or
+ * 'bad_envelope' for an invalid header.
  */
-export function sealEnvelope(o: {
+export function sealEnvelope(options: {
   readonly header: EnvelopeToSeal;
   readonly content: SecretBytes | Uint8Array;
   readonly recipients: readonly SealingKey[];
   readonly writer: SigningKey;
 }): Promise<{ readonly envelope: Envelope; readonly header: EnvelopeHeader; readonly eh: string }> {
   return new Promise((resolve) => {
-    resolve(sealEnvelopeNow(o));
+    resolve(sealEnvelopeNow(options));
   });
 }
 
-function sealEnvelopeNow(o: Parameters<typeof sealEnvelope>[0]): Awaited<ReturnType<typeof sealEnvelope>> {
-  const content = o.content instanceof SecretBytes ? o.content.expose() : o.content;
+function sealEnvelopeNow(options: Parameters<typeof sealEnvelope>[0]): Awaited<ReturnType<typeof sealEnvelope>> {
+  const content = options.content instanceof SecretBytes ? options.content.expose() : options.content;
   if (content.length > limits.contentBytes) {
     throw new ProblemError('too_large', {
       reason: 'TooLarge',
@@ -80,45 +89,49 @@ function sealEnvelopeNow(o: Parameters<typeof sealEnvelope>[0]): Awaited<ReturnT
     });
   }
   using fileKey = SecretBytes.random(fileKeyBytes);
-  const id = o.header.id ?? randomIdentifier();
+  const id = options.header.id ?? randomIdentifier();
   const kc = fileKeyCommitment(fileKey, id);
-  const draft = { ...o.header, id, kc, enc: 'inline', v: 1, wrt: o.writer.thumbprint };
+  const draft = { ...options.header, id, kc, enc: 'inline', v: 1, wrt: options.writer.thumbprint };
   const headerBytes = canonicalBytes(draft);
   const header = readClaims(envelopeHeader, headerBytes);
-  if (o.recipients.length !== expectedSlots(header)) {
-    throw new TypeError(`Cannot seal: got ${o.recipients.length} recipient keys, need ${expectedSlots(header)}`);
+  if (options.recipients.length !== expectedSlots(header)) {
+    throw new TypeError(`Cannot seal: got ${options.recipients.length} recipient keys, need ${expectedSlots(header)}`);
   }
   const eh = hash43(headerBytes);
   const payload = sealPayload({ content, fileKey, eh });
-  const slots = o.recipients.map((to) =>
+  const slots = options.recipients.map((to) =>
     sealJweNow({ typ: typ.slot, to, header: { eh }, plaintext: fileKey.expose() }),
   );
   const claims = { eh, ph: hash43(payload), sh: slots.map((slot) => hash43(slot)) };
-  const sig = signJws({ typ: typ.envelope, key: o.writer, claims });
+  const sig = signJws({ typ: typ.envelope, key: options.writer, claims });
   return { envelope: { hdr: encodeBase64url(headerBytes), payload, sig, slots, v: 1 }, header, eh };
 }
 
-/** Slots of an envelope: one for each reader in e2e; the binding's key and one for each `k:` reader in svc. */
+/** Returns how many slots an envelope must have: one for each `k:` reader, plus one for the binding in `svc` mode. */
 export function expectedSlots(header: Pick<EnvelopeHeader, 'mode' | 'rcp'>): number {
   const readers = header.rcp.filter((entry) => entry.startsWith('k:')).length;
   return header.mode === 'e2e' ? readers : readers + 1;
 }
 
-/** Which slot belongs to a reader's identity id; −1 if it is not a recipient. */
+/** Returns the index of a reader's slot, or -1 if the reader is not a recipient. */
 export function slotIndexOf(header: Pick<EnvelopeHeader, 'mode' | 'rcp'>, readerId: string): number {
   const index = header.rcp.filter((entry) => entry.startsWith('k:')).indexOf(`k:${readerId}`);
   return index < 0 || header.mode === 'e2e' ? index : index + 1;
 }
 
-/** Reads an envelope's form and limits. @throws 'bad_encoding' for the header document, 'bad_envelope' for the rest. */
+/**
+ * Parses an envelope and checks its format and size limits. It does not verify the signature.
+ * @throws 'bad_encoding' for a malformed header, and 'bad_envelope' for anything else.
+ */
 export function readEnvelope(envelope: Envelope): ReadEnvelope {
   const { header, headerBytes, eh } = readHeader(envelope.hdr);
-  if (envelope.slots.length !== expectedSlots(header)) throw refuse('envelope_recipient');
+  if (envelope.slots.length !== expectedSlots(header)) throw createEnvelopeError('envelope_recipient');
   const slotKids = envelope.slots.map((slot) => {
-    const slotHeader = formOf(slot, typ.slot, slotCharacters);
-    if (!keyManagementNames.includes(slotHeader.alg) || slotHeader.enc !== 'A256GCM') throw refuse('envelope_alg');
-    if (slotHeader.epk !== undefined && !isEphemeralKey(slotHeader.epk)) throw refuse('envelope_key');
-    if (slotHeader.eh !== eh) throw refuse('envelope_hash');
+    const slotHeader = readJweHeader(slot, typ.slot, slotCharacters);
+    if (!keyManagementNames.includes(slotHeader.alg) || slotHeader.enc !== 'A256GCM')
+      throw createEnvelopeError('envelope_alg');
+    if (slotHeader.epk !== undefined && !isEphemeralKey(slotHeader.epk)) throw createEnvelopeError('envelope_key');
+    if (slotHeader.eh !== eh) throw createEnvelopeError('envelope_hash');
     return slotHeader.kid!;
   });
   checkPayloadForm(envelope.payload, eh);
@@ -133,65 +146,81 @@ export function readEnvelope(envelope: Envelope): ReadEnvelope {
   };
 }
 
-/** The header document and its hash. @throws 'bad_encoding', 'bad_envelope' */
+/**
+ * Parses an envelope's header and computes its hash.
+ * @throws 'bad_encoding', 'bad_envelope'
+ */
 export function readHeader(hdr: string): Pick<ReadEnvelope, 'header' | 'headerBytes' | 'eh'> {
   const headerBytes = decodeBase64url(hdr);
-  if (headerBytes.length > limits.envelopeHeaderBytes) throw refuse('envelope_header_too_long');
+  if (headerBytes.length > limits.envelopeHeaderBytes) throw createEnvelopeError('envelope_header_too_long');
   const header = readClaims(envelopeHeader, headerBytes);
-  // `stream` is reserved.
-  if (header.enc !== 'inline') throw refuse('envelope_stream');
+  // The `stream` encoding is reserved and not implemented.
+  if (header.enc !== 'inline') throw createEnvelopeError('envelope_stream');
   return { header, headerBytes, eh: hash43(headerBytes) };
 }
 
-/** `alg` is dir and the header carries `eh`. @throws 'bad_envelope' */
+/**
+ * Checks that a payload is a JWE with direct encryption that is bound to the header hash `eh`.
+ * @throws 'bad_envelope'
+ */
 export function checkPayloadForm(payload: string, eh: string): void {
-  const header = formOf(payload, typ.payload, limits.bodyBytes);
-  if (header.alg !== 'dir' || header.enc !== 'A256GCM') throw refuse('envelope_alg');
-  if (header.eh !== eh) throw refuse('envelope_hash');
+  const header = readJweHeader(payload, typ.payload, limits.bodyBytes);
+  if (header.alg !== 'dir' || header.enc !== 'A256GCM') throw createEnvelopeError('envelope_alg');
+  if (header.eh !== eh) throw createEnvelopeError('envelope_hash');
   // `dir` has no encrypted key, so the second part is empty.
   const afterHeader = payload.indexOf('.') + 1;
-  if (payload[afterHeader] !== '.') throw refuse('envelope_malformed');
+  if (payload[afterHeader] !== '.') throw createEnvelopeError('envelope_malformed');
 }
 
-/** The writer's signature, by its form. @throws 'bad_envelope' */
+/**
+ * Parses the writer's signature without verifying it.
+ * @throws 'bad_envelope'
+ */
 export function readSignature(sig: string): ParsedJws {
-  return inEnvelope(sig, () => parseJws(sig, typ.envelope, signatureCharacters));
+  return withEnvelopeErrors(sig, () => parseJws(sig, typ.envelope, signatureCharacters));
 }
 
-/** Verifies that `writer` stated exactly this header, payload and these slots. @throws 'bad_envelope' */
+/**
+ * Verifies that `writer` signed exactly this header, this payload and these slots.
+ * @throws 'bad_envelope'
+ */
 export function verifyEnvelope(read: ReadEnvelope, writer: VerifyingKey): void {
   const claims = verifyStatement(read, writer);
-  // Both have as many entries as the header wants.
-  if (!claims.sh.every((value, index) => value === read.sh[index])) throw refuse('envelope_hash');
+  // Both lists have already been checked to have the length that the header requires.
+  if (!claims.sh.every((value, index) => value === read.sh[index])) throw createEnvelopeError('envelope_hash');
 }
 
-/** The part of verifyEnvelope for who does not see all slots. @returns the verified claims. @throws 'bad_envelope' */
+/**
+ * Verifies the writer's signature over the header and payload, for callers that do not receive all slots.
+ * @returns The verified claims, including the slot hashes.
+ * @throws 'bad_envelope'
+ */
 export function verifyStatement(
   read: Pick<ReadEnvelope, 'header' | 'eh' | 'ph' | 'signature'>,
   writer: VerifyingKey,
 ): EnvelopeSignatureClaims {
-  if (read.header.wrt !== writer.thumbprint) throw refuse('envelope_writer');
-  if (!verifyJws(read.signature, writer)) throw refuse('signature_invalid');
-  const claims = inEnvelope('', () => readClaims(envelopeSignatureClaims, read.signature.payload));
-  if (claims.eh !== read.eh || claims.ph !== read.ph) throw refuse('envelope_hash');
-  if (claims.sh.length !== expectedSlots(read.header)) throw refuse('envelope_recipient');
+  if (read.header.wrt !== writer.thumbprint) throw createEnvelopeError('envelope_writer');
+  if (!verifyJws(read.signature, writer)) throw createEnvelopeError('signature_invalid');
+  const claims = withEnvelopeErrors('', () => readClaims(envelopeSignatureClaims, read.signature.payload));
+  if (claims.eh !== read.eh || claims.ph !== read.ph) throw createEnvelopeError('envelope_hash');
+  if (claims.sh.length !== expectedSlots(read.header)) throw createEnvelopeError('envelope_recipient');
   return claims;
 }
 
-function refuse(reason: string, cause?: unknown): ProblemError {
+function createEnvelopeError(reason: string, cause?: unknown): ProblemError {
   return new ProblemError('bad_envelope', { reason, cause });
 }
 
-function formOf(compact: string, jweTyp: JweTyp, maximumCharacters: number): JweHeader {
-  return inEnvelope(compact, () => checkJwe(compact, jweTyp, maximumCharacters));
+function readJweHeader(compact: string, jweTyp: JweTyp, maximumCharacters: number): JweHeader {
+  return withEnvelopeErrors(compact, () => checkJwe(compact, jweTyp, maximumCharacters));
 }
 
-/** Whatever is wrong inside an envelope is one problem; the log learns whether compression was tried. */
-function inEnvelope<T>(compact: string, read: () => T): T {
+/** Converts any parsing error to 'bad_envelope'. The logged reason shows whether the sender tried compression. */
+function withEnvelopeErrors<T>(compact: string, read: () => T): T {
   try {
     return read();
   } catch (cause) {
     const header = Buffer.from(compact.slice(0, compact.indexOf('.')), 'base64url').toString('latin1');
-    throw refuse(header.includes('"zip"') ? 'envelope_zip' : 'envelope_malformed', cause);
+    throw createEnvelopeError(header.includes('"zip"') ? 'envelope_zip' : 'envelope_malformed', cause);
   }
 }

@@ -1,11 +1,15 @@
-/** AES-256-GCM with 96-bit IV and 128-bit tag, nothing else. Node accepts shorter tags unless `authTagLength` is given. @module */
+/**
+ * AES-256-GCM with a 96-bit IV and a 128-bit tag. `authTagLength` is always set, because Node otherwise accepts shorter
+ * tags.
+ * @module
+ */
 import { createCipheriv, createDecipheriv, type KeyObject } from 'node:crypto';
 
 export const gcmIvBytes = 12;
 export const gcmTagBytes = 16;
 const algorithm = 'aes-256-gcm';
 
-/** Encrypts. @returns ciphertext as long as the plaintext, and the tag. */
+/** Encrypts a plaintext and returns the ciphertext, which has the same length, and the authentication tag. */
 export function encryptGcm(
   key: Uint8Array | KeyObject,
   iv: Uint8Array,
@@ -19,7 +23,10 @@ export function encryptGcm(
   return { ciphertext, tag: cipher.getAuthTag() };
 }
 
-/** Decrypts; the plaintext is zeroed before it could leave unverified. @throws Error for any failure; the caller turns it into its one error. */
+/**
+ * Decrypts and authenticates a ciphertext. If authentication fails, the plaintext is zeroed.
+ * @throws Error on any failure. Callers convert it to an error that hides the cause.
+ */
 export function decryptGcm(
   key: Uint8Array | KeyObject,
   iv: Uint8Array,

@@ -1,4 +1,7 @@
-/** Compact JWS: what verifies, and every way of confusion that must not. @module */
+/**
+ * Tests compact JWS verification, including algorithm, key and encoding confusion.
+ * @module
+ */
 import { createHmac, sign } from 'node:crypto';
 import { describe, expect, test } from '@jest/globals';
 import {
@@ -34,7 +37,7 @@ function signedWithHmac(compact: string, key: Uint8Array | string): string {
 
 describe('openJws()', () => {
   test.each<{ kind: SigningKeyKind }>([{ kind: 'P-256' }, { kind: 'P-384' }, { kind: 'Ed25519' }, { kind: 'RSA' }])(
-    'gives back the claims that a $kind key signed',
+    'returns the claims that a $kind key signed',
     async ({ kind }) => {
       const key = generateSigningKey(kind);
       const compact = signJws({ typ: typ.receipt, key, claims });
@@ -75,25 +78,25 @@ describe('openJws()', () => {
       code: 'bad_encoding',
     },
     { name: 'a missing part', compact: valid.split('.').slice(0, 2).join('.'), code: 'bad_encoding' },
-    { name: 'a part too many', compact: `${valid}.AAAA`, code: 'bad_encoding' },
+    { name: 'an extra part', compact: `${valid}.AAAA`, code: 'bad_encoding' },
     { name: 'an empty signature', compact: withPart(valid, 2, ''), code: 'bad_proof' },
-  ])('refuses $name', async ({ compact, code }) => {
+  ])('rejects $name', async ({ compact, code }) => {
     await expect(refusalOf(() => open(compact))).resolves.toMatchObject({ code });
   });
 
-  test('refuses what is longer than the limit before reading it', async () => {
+  test('rejects a JWS that exceeds the length limit', async () => {
     const call = () =>
       openJws(valid, { typ: typ.receipt, key: verifier, claims: receiptClaims, maximumCharacters: valid.length - 1 });
     await expect(refusalOf(call)).resolves.toMatchObject({ code: 'too_large' });
   });
 
-  test('throws a caller its bug: claims outside the canonical profile cannot be signed', () => {
+  test('signJws() throws for claims that have no canonical form', () => {
     expect(() => signJws({ typ: typ.receipt, key: signer, claims: { at: 1.5 } })).toThrow(
       expect.objectContaining({ reason: 'bad_number' }),
     );
   });
 
-  test('reads no claims before the signature holds', async () => {
+  test('does not parse the claims if the signature is invalid', async () => {
     let readers = 0;
     const spying = (value: JcsValue, at: string) => {
       readers += 1;
@@ -104,7 +107,7 @@ describe('openJws()', () => {
   });
 });
 
-describe('the algorithm comes from the key record', () => {
+describe('algorithm confusion', () => {
   const spki = verifier.keyObject.export({ type: 'spki', format: 'der' });
   const pem = verifier.keyObject.export({ type: 'spki', format: 'pem' });
   test.each([
@@ -118,11 +121,11 @@ describe('the algorithm comes from the key record', () => {
     { name: 'RS256', compact: withHeader(valid, { alg: 'RS256' }) },
     { name: 'EdDSA, the old name', compact: withHeader(valid, { alg: 'EdDSA' }) },
     { name: 'lower case', compact: withHeader(valid, { alg: 'es256' }) },
-  ])('refuses $name', async ({ compact }) => {
+  ])('rejects $name', async ({ compact }) => {
     await expect(refusalOf(() => open(compact))).resolves.toMatchObject({ code: 'bad_proof' });
   });
 
-  test('refuses a signature that is right but names another kid', async () => {
+  test('rejects a valid signature whose header names a different kid', async () => {
     const header = { alg: 'ES256', typ: typ.receipt, kid: publicOf(generateSigningKey()).thumbprint };
     const input = withPart(withHeader(valid, header), 2, '').slice(0, -1);
     const compact = `${input}.${encodeBase64url(signBytes(Buffer.from(input), signer))}`;
@@ -130,8 +133,8 @@ describe('the algorithm comes from the key record', () => {
     await expect(verifyJwsAsync(parseJws(compact, typ.receipt, 4096), verifier)).resolves.toBe(false);
   });
 
-  test('refuses a signature that is right but stands under another name of an algorithm', async () => {
-    // Signed over the confused header, so only the comparison with the key refuses it.
+  test('rejects a valid signature whose header names a different algorithm', async () => {
+    // The signature covers the altered header, so only the comparison with the key's algorithm can reject it.
     const header = { alg: 'ES384', typ: typ.receipt, kid: signer.thumbprint };
     const input = withPart(withHeader(valid, header), 2, '').slice(0, -1);
     const signature = sign('sha256', Buffer.from(input), { key: signer.keyObject, dsaEncoding: 'ieee-p1363' });
@@ -141,7 +144,7 @@ describe('the algorithm comes from the key record', () => {
   });
 });
 
-describe('no header member but alg, typ and kid', () => {
+describe('JWS header members other than alg, typ and kid', () => {
   const attacker = generateSigningKey();
   const forged = signJws({ typ: typ.receipt, key: attacker, claims });
   test.each([
@@ -155,7 +158,7 @@ describe('no header member but alg, typ and kid', () => {
     { name: 'zip', value: 'DEF' },
     { name: 'cty', value: 'JWT' },
     { name: 'nonce', value: 'AAAA' },
-  ])('refuses $name', async ({ name, value }) => {
+  ])('rejects $name', async ({ name, value }) => {
     for (const compact of [withHeader(valid, { [name]: value }), withHeader(forged, { [name]: value })]) {
       await expect(refusalOf(() => open(compact))).resolves.toMatchObject({
         code: 'bad_encoding',
@@ -164,26 +167,26 @@ describe('no header member but alg, typ and kid', () => {
     }
   });
 
-  test('refuses b64:false with the unencoded payload that RFC 7797 would allow', async () => {
+  test('rejects b64:false with the unencoded payload that RFC 7797 would allow', async () => {
     const compact = withPart(withHeader(valid, { b64: false, crit: ['b64'] }), 1, '{}');
     await expect(refusalOf(() => open(compact))).resolves.toMatchObject({ code: 'bad_encoding' });
   });
 
-  test.each(['alg', 'typ', 'kid'])('refuses a header without %s', async (name) => {
+  test.each(['alg', 'typ', 'kid'])('rejects a header without %s', async (name) => {
     const compact = withHeader(valid, { [name]: undefined });
     await expect(refusalOf(() => open(compact))).resolves.toMatchObject({ code: 'bad_encoding' });
   });
 });
 
-describe('one spelling of a header', () => {
+describe('JWS header encoding', () => {
   const { alg, kid } = headerOf(valid) as { alg: string; kid: string };
   test.each([
     {
-      name: 'a member twice, the last one right',
+      name: 'a duplicate member whose last value is correct',
       header: `{"alg":"${alg}","typ":"a","kid":"${kid}","typ":"${typ.receipt}"}`,
     },
     {
-      name: 'a member twice, the first one right',
+      name: 'a duplicate member whose first value is correct',
       header: `{"alg":"${alg}","typ":"${typ.receipt}","kid":"${kid}","typ":"a"}`,
     },
     { name: 'white space', header: `{"alg":"${alg}", "typ":"${typ.receipt}","kid":"${kid}"}` },
@@ -191,24 +194,24 @@ describe('one spelling of a header', () => {
     { name: 'a byte order mark', header: `\uFEFF{"alg":"${alg}","typ":"${typ.receipt}","kid":"${kid}"}` },
     { name: 'a member that is not a string', header: `{"alg":"${alg}","typ":"${typ.receipt}","kid":["${kid}"]}` },
     { name: 'an array', header: `["${alg}"]` },
-    { name: 'no JSON', header: 'alg' },
+    { name: 'a header that is not JSON', header: 'alg' },
     { name: 'more than 1 KiB', header: JSON.stringify({ alg: alg.padEnd(1024, 'x'), typ: typ.receipt, kid }) },
-  ])('refuses $name', async ({ header }) => {
+  ])('rejects $name', async ({ header }) => {
     await expect(refusalOf(() => open(withRawHeader(valid, header)))).resolves.toMatchObject({ code: 'bad_encoding' });
   });
 
   test('accepts any order of members, as other implementations write them', () => {
     const head = JSON.stringify({ kid, typ: typ.receipt, alg });
     const input = `${encodeBase64url(encodeUtf8(head))}.${valid.split('.')[1]!}`;
-    // Signed anew, as the header is what is signed.
+    // Sign again, because the signature covers the header.
     const compact = `${input}.${encodeBase64url(signBytes(Buffer.from(input), signer))}`;
     expect(open(compact)).toEqual(claims);
   });
 });
 
-describe('one spelling of base64url', () => {
-  test.each([0, 1, 2])('refuses other spellings of part %i', async (index) => {
-    // Payload and header lengths vary, so each part is tried with what applies to it.
+describe('base64url encoding in a JWS', () => {
+  test.each([0, 1, 2])('rejects non-canonical encodings of part %i', async (index) => {
+    // The parts have different lengths, and only some of them have unused bits to set.
     const part = valid.split('.')[index]!;
     const stray = withStrayBits(part);
     const spellings = [`${part}=`, `${part}==`, ` ${part}`, `${part}\n`, ...(stray === undefined ? [] : [stray])];
@@ -220,7 +223,7 @@ describe('one spelling of base64url', () => {
     }
   });
 
-  test('refuses a signature with stray trailing bits', async () => {
+  test('rejects a signature with stray trailing bits', async () => {
     // 64 bytes are 86 characters: the last one has four unused bits.
     const signature = valid.split('.')[2]!;
     expect(signature).toHaveLength(86);
@@ -230,8 +233,8 @@ describe('one spelling of base64url', () => {
   });
 });
 
-describe('signature bytes identify nothing', () => {
-  test('the other ECDSA signature also verifies, and names the same operation', () => {
+describe('signature malleability', () => {
+  test('accepts both forms of an ECDSA signature, and gives them the same operation hash', () => {
     const operation: Operation = {
       op: 'seal',
       args: {},
@@ -248,7 +251,7 @@ describe('signature bytes identify nothing', () => {
   });
 });
 
-describe('kid is a thumbprint or nothing', () => {
+describe('kid validation', () => {
   test.each([
     '__proto__',
     'constructor',
@@ -260,7 +263,7 @@ describe('kid is a thumbprint or nothing', () => {
     `${hash.slice(1)}=`,
     `k:${hash.slice(2)}`,
     `${hash.slice(1)}\u0000`,
-  ])('refuses %j as it refuses every other', async (kid) => {
+  ])('rejects %j, which is not a thumbprint', async (kid) => {
     await expect(refusalOf(() => open(withHeader(valid, { kid })))).resolves.toMatchObject({ code: 'bad_encoding' });
   });
 });

@@ -1,6 +1,6 @@
 /**
- * Compact JWS under the allow-list: signing and verifying with node:crypto. The algorithm comes from the key, never from a header, and `typ` is compared before
- * a key is used.
+ * Signs and verifies compact JWS with node:crypto, using only the allowed algorithms. The algorithm always comes from
+ * the key, never from a header, and `typ` is checked before any key is used.
  * @module
  */
 import { constants, sign, verify, type KeyObject, type SignKeyObjectInput } from 'node:crypto';
@@ -18,11 +18,14 @@ import {
 import type { SigningDevice } from './key-device.ts';
 import { publicOf, type SigningKey, type VerifyingKey } from './keys.ts';
 
-/** Longest JWS that is read unless the caller says otherwise, characters. */
+/** The default maximum length of a JWS. */
 export const defaultJwsCharacters = 16_384;
 
 type SignatureOptions = Omit<SignKeyObjectInput, 'key'>;
-/** Digest and parameters of each algorithm. @source RFC 7518 §3.4, §3.5; RFC 9864 */
+/**
+ * The digest and parameters of each algorithm.
+ * @source RFC 7518 §3.4, §3.5; RFC 9864
+ */
 const parameters: Readonly<
   Record<SignatureAlgorithm, { readonly digest: string | null; readonly options: SignatureOptions }>
 > = {
@@ -32,32 +35,36 @@ const parameters: Readonly<
   PS256: { digest: 'sha256', options: { padding: constants.RSA_PKCS1_PSS_PADDING, saltLength: 32 } },
 };
 
-/** Signs raw bytes with the key's one algorithm. */
+/** Signs raw bytes with the key's algorithm. */
 export function signBytes(data: Uint8Array, key: SigningKey): Buffer {
-  if (key.device !== undefined) return signOn(key.device, data, publicOf(key));
+  if (key.device !== undefined) return signOnDevice(key.device, data, publicOf(key));
   const { digest, options } = parameters[key.algorithm];
   return sign(digest, data, { key: key.keyObject, ...options });
 }
 
-/** A device that signs with another key than it shows would make proofs that nobody accepts. @throws 'bad_key' */
-function signOn(device: SigningDevice, data: Uint8Array, key: VerifyingKey): Buffer {
+/**
+ * Signs on a device and verifies the result. If the device used a different key from the one it reports, every proof
+ * would be rejected later.
+ * @throws 'bad_key'
+ */
+function signOnDevice(device: SigningDevice, data: Uint8Array, key: VerifyingKey): Buffer {
   const signature = Buffer.from(device.sign(data));
   if (!verifyBytes(data, key, signature)) {
     throw new ProblemError('bad_key', {
       reason: 'device_signature',
-      detail: 'What the device signed is not valid under the public key that it shows',
+      detail: "The device's signature is not valid under the public key that the device reports",
     });
   }
   return signature;
 }
 
-/** Verifies raw bytes with the key's one algorithm. */
+/** Verifies a signature over raw bytes with the key's algorithm. */
 export function verifyBytes(data: Uint8Array, key: VerifyingKey, signature: Uint8Array): boolean {
   const { digest, options } = parameters[key.algorithm];
   return verify(digest, data, { key: key.keyObject, ...options }, signature);
 }
 
-/** Signs canonical claims. @param options - `claims` as text must already be canonical. */
+/** Signs claims as a compact JWS. An object is canonicalised first, and a string must already be canonical. */
 export function signJws(options: {
   readonly typ: JwsTyp;
   readonly key: SigningKey;
@@ -70,14 +77,16 @@ export function signJws(options: {
   return `${signingInput}.${signBytes(Buffer.from(signingInput, 'latin1'), key).toString('base64url')}`;
 }
 
-/** Whether a JWS of right form is by this key: `kid` and `alg` are compared with the key, then the signature is verified. */
+/** Returns whether this key signed a parsed JWS. The header's `kid` and `alg` must also match the key. */
 export function verifyJws(parsed: ParsedJws, key: VerifyingKey): boolean {
-  return isMeantFor(parsed, key) && verifyBytes(Buffer.from(parsed.signingInput, 'latin1'), key, parsed.signature);
+  return (
+    headerMatchesKey(parsed, key) && verifyBytes(Buffer.from(parsed.signingInput, 'latin1'), key, parsed.signature)
+  );
 }
 
-/** The same in libuv's pool, so that the event loop stays free. */
+/** Does the same as `verifyJws` on libuv's thread pool, so that it does not block the event loop. */
 export function verifyJwsAsync(parsed: ParsedJws, key: VerifyingKey): Promise<boolean> {
-  if (!isMeantFor(parsed, key)) return Promise.resolve(false);
+  if (!headerMatchesKey(parsed, key)) return Promise.resolve(false);
   const { digest, options } = parameters[key.algorithm];
   const input: { key: KeyObject } & SignatureOptions = { key: key.keyObject, ...options };
   return new Promise((resolve, reject) => {
@@ -89,8 +98,8 @@ export function verifyJwsAsync(parsed: ParsedJws, key: VerifyingKey): Promise<bo
 }
 
 /**
- * Reads, verifies and types a JWS.
- * @throws 'bad_encoding' for its form, 'bad_proof' for its signature.
+ * Parses a JWS, verifies its signature, and returns its validated claims.
+ * @throws 'bad_encoding' if it is malformed, or 'bad_proof' if the signature is invalid.
  */
 export function openJws<T>(
   compact: string,
@@ -106,11 +115,11 @@ export function openJws<T>(
   return readClaims(options.claims, parsed.payload);
 }
 
-/** One error for a foreign `kid`, another algorithm and a bad signature. */
+/** Creates the error for a wrong `kid`, a wrong algorithm or an invalid signature. It does not say which. */
 export function signatureInvalid(): ProblemError {
   return new ProblemError('bad_proof', { reason: 'signature_invalid' });
 }
 
-function isMeantFor(parsed: ParsedJws, key: VerifyingKey): boolean {
+function headerMatchesKey(parsed: ParsedJws, key: VerifyingKey): boolean {
   return parsed.header.kid === key.thumbprint && parsed.header.alg === key.algorithm;
 }

@@ -1,4 +1,7 @@
-/** Wycheproof: public keys on their way through our import to a Diffie-Hellman secret. @module */
+/**
+ * Runs the Wycheproof ECDH vectors through our public key import and the key agreement.
+ * @module
+ */
 import { createECDH, createPrivateKey, createPublicKey, diffieHellman, type KeyObject } from 'node:crypto';
 import { importSealingKey, openingKeyOf, sealingKeyOf, type SealingKey } from './keys.ts';
 import { bytesOf, runWycheproof, sameBytes, type WycheproofGroup, type WycheproofTest } from './testing/wycheproof.ts';
@@ -10,7 +13,7 @@ const curves = {
 const curveOf = (group: WycheproofGroup) => curves[group['curve'] as keyof typeof curves];
 const base64url = (bytes: Uint8Array): string => Buffer.from(bytes).toString('base64url');
 
-/** A private key from Wycheproof's two's-complement integer. */
+/** Builds a private key from Wycheproof's two's-complement integer. */
 function ecPrivateKey(vector: WycheproofTest, group: WycheproofGroup): KeyObject {
   const { crv, name, bytes } = curveOf(group);
   const scalar = bytesOf(vector, 'private')
@@ -102,7 +105,7 @@ runWycheproof({
     'Twist',
     'ZeroSharedSecret',
   ],
-  // Points of small order and second spellings of a point are no keys; points on the twist are harmless.
+  // We reject small-order points and non-canonical encodings. Points on the twist are harmless.
   takes: (vector) => {
     const refused = ['LowOrderPublic', 'NonCanonicalPublic', 'ZeroSharedSecret'];
     return !vector.flags.some((flag) => refused.includes(flag));

@@ -1,4 +1,7 @@
-/** Keys whose private half stays on a device: what they make and open, and what they refuse. @module */
+/**
+ * Tests signing and decryption with a private key that stays on a device.
+ * @module
+ */
 import { createPublicKey, X509Certificate } from 'node:crypto';
 import { describe, expect, test } from '@jest/globals';
 import { parseJws, typ } from '@letterlock/protocol';
@@ -36,7 +39,7 @@ const seal = (kind: (typeof kinds)[number]) =>
   });
 
 describe('signingKeyOn()', () => {
-  test.each(kinds)('signs what anybody verifies, %s', (kind) => {
+  test.each(kinds)('produces a valid signature with a %s key', (kind) => {
     const { signing, counted } = onDevice(software[kind]);
     const jws = parseJws(signJws({ typ: typ.unseal, key: signing, claims }), typ.unseal, 4096);
     expect(verifyJws(jws, publicOf(software[kind]))).toBe(true);
@@ -44,13 +47,13 @@ describe('signingKeyOn()', () => {
     expect([signing.thumbprint, counted.calls]).toEqual([software[kind].thumbprint, 1]);
   });
 
-  test('gives out no signature that is not valid under the key that the device shows', () => {
+  test("rejects a signature that does not match the device's public key", () => {
     const other = onDevice(generateSigningKey()).signing.device!;
     const { signing } = onDevice(software['P-256'], { sign: (data) => other.sign(data) });
     expect(() => signJws({ typ: typ.unseal, key: signing, claims })).toThrow('under the public key');
   });
 
-  test.each(kinds)('signs a certificate that OpenSSL verifies, %s', (kind) => {
+  test.each(kinds)('signs a certificate that OpenSSL verifies with a %s key', (kind) => {
     const { signing } = onDevice(software[kind]);
     for (let round = 0; round < 20; round += 1) {
       const der = createSelfSignedCertificate({
@@ -64,7 +67,7 @@ describe('signingKeyOn()', () => {
     }
   });
 
-  test.each([generateSigningKey('Ed25519'), generateOpeningKey('X25519')])('refuses $kind', async (key) => {
+  test.each([generateSigningKey('Ed25519'), generateOpeningKey('X25519')])('rejects $kind', async (key) => {
     const publicKey = createPublicKey(key.keyObject);
     const { device } = onDevice(software['P-256']).signing;
     await expect(refusalOf(() => signingKeyOn(device!, publicKey))).resolves.toMatchObject({ code: 'bad_key' });
@@ -72,7 +75,7 @@ describe('signingKeyOn()', () => {
     await expect(refusalOf(() => openingKeyOn(opening, publicKey))).resolves.toMatchObject({ code: 'bad_key' });
   });
 
-  test('has nothing to export', () => {
+  test('cannot export the private key', () => {
     expect(() => exportPrivateKey(onDevice(software['P-256']).signing)).toThrow(
       expect.objectContaining({ code: 'ERR_INVALID_ARG_VALUE' }),
     );
@@ -80,7 +83,7 @@ describe('signingKeyOn()', () => {
 });
 
 describe('openingKeyOn()', () => {
-  test.each(kinds)('opens what was sealed to a %s key, with one call', async (kind) => {
+  test.each(kinds)('decrypts with a %s key in a single device call', async (kind) => {
     const { opening, counted } = onDevice(software[kind]);
     const { plaintext: opened, header } = await openJwe(seal(kind), { typ: typ.share, key: opening });
     expect(opened.equals(SecretBytes.copy(plaintext))).toBe(true);
@@ -106,7 +109,7 @@ describe('openingKeyOn()', () => {
       },
     },
   ];
-  test.each(untouched)('refuses $name before the device is asked', async ({ change }) => {
+  test.each(untouched)('rejects $name without calling the device', async ({ change }) => {
     const { opening, counted } = onDevice(software['P-256']);
     const call = () => openJwe(change(seal('P-256')), { typ: typ.share, key: opening });
     await expect(refusalOf(call)).resolves.toMatchObject(refused);
@@ -114,7 +117,7 @@ describe('openingKeyOn()', () => {
   });
 
   test.each(kinds.flatMap((kind) => [1, 2, 3, 4].map((part) => ({ kind, part }))))(
-    'gives the one refusal for a flipped bit of part $part, $kind',
+    'throws the same error for a flipped bit of part $part, $kind',
     async ({ kind, part }) => {
       const { opening } = onDevice(software[kind]);
       const call = () => openJwe(withFlippedBit(seal(kind), part, 9), { typ: typ.share, key: opening });
@@ -123,22 +126,26 @@ describe('openingKeyOn()', () => {
   );
 
   test.each([
-    { name: 'Z of another length', kind: 'P-256' as const, change: { agree: () => SecretBytes.random(31) } },
-    { name: 'no Z', kind: 'P-256' as const, change: { agree: () => undefined } },
-    { name: 'another Z', kind: 'P-256' as const, change: { agree: () => SecretBytes.random(32) } },
     {
-      name: 'a content key of another length',
+      name: 'a shared secret of the wrong length',
+      kind: 'P-256' as const,
+      change: { agree: () => SecretBytes.random(31) },
+    },
+    { name: 'no shared secret', kind: 'P-256' as const, change: { agree: () => undefined } },
+    { name: 'a wrong shared secret', kind: 'P-256' as const, change: { agree: () => SecretBytes.random(32) } },
+    {
+      name: 'a content key of the wrong length',
       kind: 'RSA' as const,
       change: { decrypt: () => SecretBytes.random(16) },
     },
-    { name: 'another content key', kind: 'RSA' as const, change: { decrypt: () => SecretBytes.random(32) } },
-  ])('gives the one refusal for a device that returns $name', async ({ kind, change }) => {
+    { name: 'a wrong content key', kind: 'RSA' as const, change: { decrypt: () => SecretBytes.random(32) } },
+  ])('throws the same error for a device that returns $name', async ({ kind, change }) => {
     const { opening } = onDevice(software[kind], change);
     const call = () => openJwe(seal(kind), { typ: typ.share, key: opening });
     await expect(refusalOf(call)).resolves.toMatchObject(refused);
   });
 
-  test('passes on what the device itself says', async () => {
+  test("passes on the device's own errors", async () => {
     const { opening } = onDevice(software['P-256'], {
       agree: () => {
         throw new RangeError('The PIN is wrong');

@@ -1,17 +1,33 @@
-/** Private keys that stay where they are, such as on a smart card: what the place must do, and how it takes part. What the place returns is checked. @module */
+/**
+ * Interfaces for devices that hold a private key and never reveal it, such as smart cards. Callers validate everything
+ * that a device returns.
+ * @module
+ */
 import type { KeyObject } from 'node:crypto';
 import type { SecretBytes } from './secret-bytes.ts';
 
-/** Signs where the key lives. It blocks while it works, so it is for programs of one person, not for a server. */
+/** A device that signs. Its calls block, so it is meant for command line tools and not for a server. */
 export interface SigningDevice {
-  /** Signs bytes with the key's one algorithm. @returns what a JWS holds: R ‖ S, or RSASSA-PSS. @throws whatever a person should read */
+  /**
+   * Signs bytes with the key's algorithm.
+   * @returns The signature in JWS format: R ‖ S for ECDSA, or RSASSA-PSS.
+   * @throws An error with a message for the user if the device fails.
+   */
   sign(data: Uint8Array): Uint8Array;
 }
 
-/** Receives where the key lives. */
+/** A device that performs the private key step of decryption. */
 export interface OpeningDevice {
-  /** ECDH. @returns Z, as long as the curve's field, undefined if it cannot be made. @throws as sign */
+  /**
+   * Performs ECDH key agreement.
+   * @returns The shared secret Z, with the length of the curve's field, or undefined if the agreement fails.
+   * @throws An error with a message for the user if the device fails.
+   */
   agree(publicKey: KeyObject): SecretBytes | undefined;
-  /** RSAES-OAEP with SHA-256. @returns undefined if it does not decrypt. @throws as sign */
+  /**
+   * Decrypts with RSAES-OAEP and SHA-256.
+   * @returns The plaintext, or undefined if the ciphertext is invalid.
+   * @throws An error with a message for the user if the device fails.
+   */
   decrypt(ciphertext: Uint8Array): SecretBytes | undefined;
 }

@@ -1,8 +1,15 @@
-/** What a public key looks like, by its kind: as a JWK, to OpenSSL, and in SubjectPublicKeyInfo. @module */
+/**
+ * Describes how each type of public key is represented in a JWK, in OpenSSL and in SubjectPublicKeyInfo.
+ * @module
+ */
 import { decodeBase64url, isBase64url, type KeyKind, type PublicJwk } from '@letterlock/protocol';
 import { isGoodEdwardsPoint, isGoodMontgomeryPoint, isGoodWeierstrassPoint } from './curve-points.ts';
 
-/** Members of each kind's JWK in canonical order; `kty` and `crv` are fixed, the others base64url. @source RFC 7638 §3.2 */
+/**
+ * The JWK members of each key type, in canonical order. `kty` and `crv` have fixed values, and the others are
+ * base64url.
+ * @source RFC 7638 §3.2
+ */
 export const jwkForms: Readonly<
   Record<KeyKind, { readonly fixed: Readonly<Record<string, string>>; readonly members: readonly string[] }>
 > = {
@@ -14,7 +21,7 @@ export const jwkForms: Readonly<
 };
 export const kindNames = Object.keys(jwkForms) as readonly KeyKind[];
 
-/** What OpenSSL calls each kind. */
+/** Maps OpenSSL's names to key types. */
 export const kindsByKeyObject = new Map<string, KeyKind>([
   ['ec prime256v1', 'P-256'],
   ['ec secp384r1', 'P-384'],
@@ -23,25 +30,31 @@ export const kindsByKeyObject = new Map<string, KeyKind>([
   ['rsa', 'RSA'],
 ]);
 
-/** What OpenSSL imports without complaint and we refuse. */
+/** Additional checks for degenerate or non-canonical keys that OpenSSL would import. */
 export const pointChecks: Partial<Record<KeyKind, (jwk: PublicJwk) => boolean>> = {
   Ed25519: (jwk) => isGoodEdwardsPoint(decodeBase64url(member(jwk, 'x'))),
   X25519: (jwk) => isGoodMontgomeryPoint(decodeBase64url(member(jwk, 'x'))),
   RSA: (jwk) => decodeBase64url(member(jwk, 'n')).at(-1)! % 2 === 1,
 };
 
-/** AlgorithmIdentifier of SubjectPublicKeyInfo, behind the two octets of the outer header. @source RFC 5480 §2.1.1 */
+/**
+ * The DER AlgorithmIdentifier of each named curve, which follows the two header bytes of a SubjectPublicKeyInfo.
+ * @source RFC 5480 §2.1.1
+ */
 export const namedCurves: Partial<Record<KeyKind, Buffer>> = {
   'P-256': Buffer.from('301306072a8648ce3d020106082a8648ce3d030107', 'hex'),
   'P-384': Buffer.from('301006072a8648ce3d020106052b81040022', 'hex'),
 };
 
-/** Of a key whose form was compared. */
+/** Returns a member of a JWK that has already been validated. */
 export function member(jwk: PublicJwk, name: string): string {
   return (jwk as unknown as Record<string, string>)[name]!;
 }
 
-/** For who stores a JWE and never opens it: whether `epk` is a P-256, P-384 or X25519 key with exactly its members and a point that exists. */
+/**
+ * Returns whether `epk` is a valid P-256, P-384 or X25519 public key with no extra members. It is for callers that
+ * store a JWE without decrypting it.
+ */
 export function isEphemeralKey(epk: Readonly<Record<string, string>>): boolean {
   const names = Object.keys(epk).toSorted().join(' ');
   const { crv, kty, x = '', y = '' } = epk;

@@ -1,5 +1,6 @@
 /**
- * How a fresh content key reaches one receiver: ECDH-ES+A256KW and RSA-OAEP-256, the sealing side, and the receiving side of keys on devices, on node:crypto.
+ * Encrypts a JWE's content key for one recipient with ECDH-ES+A256KW or RSA-OAEP-256, and recovers it with a key that
+ * is on a device.
  * @module
  */
 import {
@@ -17,24 +18,31 @@ import type { OpeningDevice } from './key-device.ts';
 import type { OpeningKey, SealingKey } from './keys.ts';
 import { SecretBytes } from './secret-bytes.ts';
 
-/** A content key made ready for one receiver. */
+/** A content key that has been encrypted for one recipient. */
 export interface ManagedKey {
   readonly encryptedKey: Uint8Array;
-  /** Ephemeral public key for the header; only with ECDH-ES. */
+  /** The ephemeral public key for the JWE header. Only ECDH-ES has one. */
   readonly epk?: Readonly<Record<string, string>>;
 }
 
-/** RFC 3394 §2.2.3.1 */
+/**
+ * The default initial value of AES key wrap.
+ * @source RFC 3394 §2.2.3.1
+ */
 const keyWrapInitialValue = Buffer.alloc(8, 0xa6);
 
-/** Everything of Concat KDF's input but the shared secret: round 1, algorithm, no apu, no apv, 256 bits. @source RFC 7518 §4.6.2 */
+/**
+ * The fixed parts of the Concat KDF input: the round counter, the algorithm, empty `apu` and `apv`, and a key length of
+ * 256 bits.
+ * @source RFC 7518 §4.6.2
+ */
 const roundOne = Buffer.from([0, 0, 0, 1]);
 const otherInfo = Buffer.concat([lengthPrefixed('ECDH-ES+A256KW'), lengthPrefixed(''), lengthPrefixed(''), u32(256)]);
 
-/** Octets of Z on each curve that a device agrees on. */
+/** The length of the shared secret Z for each curve that devices support. */
 const agreedBytes: Partial<Record<KeyKind, number>> = { 'P-256': 32, 'P-384': 48 };
 
-/** A fresh pair on the receiver's curve; generating KeyObjects is the fastest way that Node has (22 µs for P-256). */
+/** Generates an ephemeral key pair on the recipient's curve. This is Node's fastest method (22 µs for P-256). */
 const ephemeralPairs: Partial<
   Record<KeyKind, () => { readonly publicKey: KeyObject; readonly privateKey: KeyObject }>
 > = {
@@ -48,14 +56,15 @@ const managers: Readonly<Record<KeyManagementAlgorithm, (contentKey: Uint8Array,
   'RSA-OAEP-256': encryptByRsa,
 };
 
-/** Encrypts a content key to a receiver with the receiver's one algorithm. */
+/** Encrypts a content key for a recipient, with the algorithm of the recipient's key. */
 export function manageKey(contentKey: Uint8Array, to: SealingKey): ManagedKey {
   return managers[to.algorithm](contentKey, to);
 }
 
 /**
- * Recovers a content key by a key on a device; the device does the one step that needs the private half.
- * @param epk - the checked ephemeral key of the header, with ECDH-ES. @returns undefined for whatever does not decrypt
+ * Decrypts a content key with a key on a device. The device performs only the step that needs the private key.
+ * @param epk - The validated ephemeral key from the header, if the algorithm is ECDH-ES.
+ * @returns The content key, or undefined if decryption fails.
  */
 export function recoverContentKey(
   key: OpeningKey,
@@ -72,7 +81,10 @@ export function recoverContentKey(
   return contentKey;
 }
 
-/** Concat KDF with SHA-256 for one 256-bit key wrapping key. @source RFC 7518 §4.6.2, NIST SP 800-56A §5.8.1 */
+/**
+ * Derives a 256-bit key wrapping key with Concat KDF and SHA-256.
+ * @source RFC 7518 §4.6.2, NIST SP 800-56A §5.8.1
+ */
 export function concatKdf(sharedSecret: Uint8Array, other: Uint8Array = otherInfo): Buffer {
   const input = concatBytes([roundOne, sharedSecret, other]);
   const key = hash('sha256', input, 'buffer');
@@ -80,13 +92,19 @@ export function concatKdf(sharedSecret: Uint8Array, other: Uint8Array = otherInf
   return key;
 }
 
-/** AES-256 key wrap. @source RFC 3394 §2.2.1 */
+/**
+ * Wraps a key with AES-256.
+ * @source RFC 3394 §2.2.1
+ */
 export function wrapKey(wrappingKey: Uint8Array, key: Uint8Array): Buffer {
   const cipher = createCipheriv('id-aes256-wrap', wrappingKey, keyWrapInitialValue);
   return Buffer.concat([cipher.update(key), cipher.final()]);
 }
 
-/** AES-256 key unwrap. @returns undefined unless the integrity check value is right. @source RFC 3394 §2.2.2 */
+/**
+ * Unwraps a key with AES-256. Returns undefined if the integrity check fails.
+ * @source RFC 3394 §2.2.2
+ */
 export function unwrapKey(wrappingKey: Uint8Array, wrapped: Uint8Array): SecretBytes | undefined {
   const decipher = createDecipheriv('id-aes256-wrap', wrappingKey, keyWrapInitialValue);
   try {

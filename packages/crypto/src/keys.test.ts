@@ -1,4 +1,7 @@
-/** The key policy: one key, one spelling, one thumbprint. @module */
+/**
+ * Tests the key policy, which gives every key exactly one encoding and one thumbprint.
+ * @module
+ */
 import { createPublicKey, generateKeyPairSync, type KeyObject } from 'node:crypto';
 import { describe, expect, test } from '@jest/globals';
 import type { PublicJwk } from '@letterlock/protocol';
@@ -28,7 +31,7 @@ const rsaPair = (modulusLength: number, publicExponent = 65537): KeyObject =>
 const exported = (key: KeyObject): Jwk => key.export({ format: 'jwk' }) as Jwk;
 const bytesOf = (value: string): Buffer => Buffer.from(value, 'base64url');
 const prefixed = (value: string): string => Buffer.concat([Buffer.alloc(1), bytesOf(value)]).toString('base64url');
-/** A number as the 32 bytes of Curve25519. */
+/** Encodes a number as the 32 little-endian bytes that Curve25519 uses. */
 const littleEndian = (value: bigint): string =>
   Buffer.from(Buffer.from(value.toString(16).padStart(64, '0'), 'hex').toReversed()).toString('base64url');
 const prime25519 = 2n ** 255n - 19n;
@@ -57,7 +60,7 @@ describe('importVerifyingKey(), importSealingKey()', () => {
     expect(Object.keys(importVerifyingKey(reversed).jwk)).toEqual(['crv', 'kty', 'x', 'y']);
   });
 
-  test('copies what it is given before it looks at it', () => {
+  test('copies the JWK, and freezes the copy', () => {
     const jwk = { ...p256 };
     const key = importVerifyingKey(jwk);
     jwk['x'] = p256['y']!;
@@ -65,7 +68,7 @@ describe('importVerifyingKey(), importSealingKey()', () => {
     expect(() => Object.assign(key.jwk, { x: 'A' })).toThrow('read only');
   });
 
-  test('public halves keep thumbprint and kind', () => {
+  test('the public key has the same thumbprint as the private key', () => {
     const signing = generateSigningKey();
     const opening = generateOpeningKey();
     expect(publicOf(signing)).toMatchObject({ use: 'verify', thumbprint: signing.thumbprint });
@@ -74,7 +77,7 @@ describe('importVerifyingKey(), importSealingKey()', () => {
     expect(publicOfOpening(opening).keyObject.type).toBe('public');
   });
 
-  test('one pair may sign and receive where its kind allows both', () => {
+  test('one P-256 key pair can be used for both signing and encryption', () => {
     const { privateKey, publicKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
     const id = verifyingKeyOf(publicKey).thumbprint;
     expect(signingKeyOf(privateKey).thumbprint).toBe(id);
@@ -87,7 +90,7 @@ describe('importVerifyingKey(), importSealingKey()', () => {
   });
 });
 
-describe('one key has one identity', () => {
+describe('key policy', () => {
   test.each([
     { name: 'RSA with a leading zero in the modulus', jwk: { ...rsa, n: prefixed(rsa['n']!) } },
     { name: 'RSA with a leading zero in the exponent', jwk: { ...rsa, e: prefixed(rsa['e']!) } },
@@ -124,21 +127,21 @@ describe('one key has one identity', () => {
       name: 'a private key',
       jwk: generateKeyPairSync('ec', { namedCurve: 'P-256' }).privateKey.export({ format: 'jwk' }) as Jwk,
     },
-    { name: 'a further member', jwk: { ...p256, use: 'sig' } },
+    { name: 'an extra member', jwk: { ...p256, use: 'sig' } },
     { name: 'a missing member', jwk: { crv: 'P-256', kty: 'EC', x: p256['x']! } },
     { name: 'an inherited member', jwk: Object.create(p256) as Jwk },
-    { name: 'a member that is no string', jwk: { ...p256, x: 5 } },
+    { name: 'a member that is not a string', jwk: { ...p256, x: 5 } },
     { name: 'null', jwk: null },
     { name: 'a string', jwk: JSON.stringify(p256) },
     { name: 'an Ed25519 y above the prime', jwk: { ...ed25519, x: littleEndian(prime25519 + 2n) } },
     { name: 'an X25519 u with its top bit', jwk: { ...x25519, x: littleEndian(2n ** 255n + 9n) } },
     { name: 'an X25519 u above the prime', jwk: { ...x25519, x: littleEndian(prime25519 + 9n) } },
-  ])('refuses $name', async ({ jwk }) => {
+  ])('rejects $name', async ({ jwk }) => {
     await expect(refusalOf(() => importVerifyingKey(jwk))).resolves.toMatchObject({ code: 'bad_key' });
     await expect(refusalOf(() => importSealingKey(jwk))).resolves.toMatchObject({ code: 'bad_key' });
   });
 
-  test('OpenSSL itself imports some of them, so the refusal is ours', () => {
+  test('is stricter than OpenSSL, which imports some of the rejected keys', () => {
     for (const jwk of [
       { ...rsa, n: prefixed(rsa['n']!) },
       { ...rsa, e: 'AQ' },
@@ -148,7 +151,7 @@ describe('one key has one identity', () => {
     }
   });
 
-  test.each(['P-256', 'P-384'])('refuses a %s key with explicit curve parameters', async (namedCurve) => {
+  test.each(['P-256', 'P-384'])('rejects a %s key with explicit curve parameters', async (namedCurve) => {
     const { publicKey, privateKey } = generateKeyPairSync('ec', { namedCurve, paramEncoding: 'explicit' });
     for (const call of [
       () => verifyingKeyOf(publicKey),
@@ -160,10 +163,10 @@ describe('one key has one identity', () => {
     }
   });
 
-  test('refuses explicit curve parameters with another generator', async () => {
+  test('rejects explicit curve parameters with another generator', async () => {
     const { publicKey } = generateKeyPairSync('ec', { namedCurve: 'P-256', paramEncoding: 'explicit' });
     const der = publicKey.export({ type: 'spki', format: 'der' });
-    // The public point itself as generator: the private key would be 1 (CVE-2020-0601).
+    // Use the public point as the generator, which makes the private key 1 (CVE-2020-0601).
     const generator = Buffer.from(
       '046b17d1f2e12c4247f8bce6e563a440f277037d812deb33a0f4a13945d898c2964fe342e2fe1a7f9b8ee7eb4a7c0f9e162bce33576b315ececbb6406837bf51f5',
       'hex',
@@ -175,22 +178,22 @@ describe('one key has one identity', () => {
     await expect(refusalOf(forged)).resolves.toMatchObject({ code: 'bad_key' });
   });
 
-  test('refuses an RSA key of more than 4,096 bits that a certificate could carry', async () => {
+  test('rejects an RSA key of more than 4,096 bits that a certificate could carry', async () => {
     const key = createPublicKey({ key: { ...rsa, n: Buffer.alloc(513, 0xff).toString('base64url') }, format: 'jwk' });
     await expect(refusalOf(() => verifyingKeyOf(key))).resolves.toMatchObject({ reason: 'key_rsa_size' });
   });
 
-  test('looks at the length of a member before the library does', async () => {
+  test('rejects an overlong member before importing the key', async () => {
     const jwk = { ...rsa, n: Buffer.alloc(513, 0xff).toString('base64url') };
     await expect(refusalOf(() => importVerifyingKey(jwk))).resolves.toMatchObject({ reason: 'key_form' });
   });
 
-  test('refuses an RSA-PSS key, whose parameters would choose', async () => {
+  test('rejects an RSA-PSS key, whose parameters could change the algorithm', async () => {
     const { publicKey } = generateKeyPairSync('rsa-pss', { modulusLength: 2048 });
     await expect(refusalOf(() => verifyingKeyOf(publicKey))).resolves.toMatchObject({ code: 'bad_key' });
   });
 
-  test('refuses a public key as a private one and the reverse', async () => {
+  test('rejects a public key as a private one and the reverse', async () => {
     const { privateKey, publicKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
     for (const call of [
       () => signingKeyOf(publicKey),
@@ -202,7 +205,7 @@ describe('one key has one identity', () => {
   });
 });
 
-describe('points that do not exist or have small order', () => {
+describe('invalid and small-order points', () => {
   const pPrime = 0xffffffff00000001000000000000000000000000ffffffffffffffffffffffffn;
   const big = (value: bigint): string => Buffer.from(value.toString(16).padStart(64, '0'), 'hex').toString('base64url');
   test.each([
@@ -223,7 +226,7 @@ describe('points that do not exist or have small order', () => {
     { name: 'Ed25519 one with the sign bit', jwk: { ...ed25519, x: littleEndian(2n ** 255n + 1n) } },
     { name: 'Ed25519 of order 8', jwk: { ...ed25519, x: 'JuiVj8KyJ7BFw_SJ8u-Y8NXfrAXTxjM5sTgCiG1T_AU' } },
     { name: 'Ed25519 of order 8, the other', jwk: { ...ed25519, x: 'xxdqcD1N2E-6PAt2DRBnDyogU_osOczGTsf9d5KsA3o' } },
-  ])('refuses $name', async ({ jwk }) => {
+  ])('rejects $name', async ({ jwk }) => {
     await expect(refusalOf(() => importSealingKey(jwk))).resolves.toMatchObject({ code: 'bad_key' });
     await expect(refusalOf(() => importVerifyingKey(jwk))).resolves.toMatchObject({ code: 'bad_key' });
   });

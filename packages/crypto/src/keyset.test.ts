@@ -1,4 +1,7 @@
-/** Keysets: a key's own statement about its encryption key. @module */
+/**
+ * Tests keysets, in which a signing key names its encryption key.
+ * @module
+ */
 import { generateKeyPairSync } from 'node:crypto';
 import { describe, expect, test } from '@jest/globals';
 import { typ, type JcsObject } from '@letterlock/protocol';
@@ -22,7 +25,7 @@ const signed = (changes: JcsObject, by = sig): string =>
   signJws({ typ: typ.keyset, key: by, claims: { ...claims, ...changes } });
 
 describe('verifyKeyset()', () => {
-  test('gives back what was stated', () => {
+  test('returns the signed claims', () => {
     const keyset = verifyKeyset(jws);
     expect(keyset).toMatchObject({ id: sig.thumbprint, seq: 1, iat, name: 'alice@example.com', exp: iat + 9, jws });
     expect(keyset.sig.thumbprint).toBe(sig.thumbprint);
@@ -61,12 +64,12 @@ describe('verifyKeyset()', () => {
       code: 'bad_key',
     },
     {
-      name: 'an encryption key with a further member',
+      name: 'an encryption key with an extra member',
       compact: signed({ enc: { ...claims.enc, kid: 'x' } }),
       code: 'bad_key',
     },
     {
-      name: 'a signature key that can only receive',
+      name: 'a signing key that can only encrypt',
       compact: signed({ sig: generateOpeningKey('X25519').jwk as unknown as JcsObject }),
       code: 'bad_key',
     },
@@ -76,15 +79,15 @@ describe('verifyKeyset()', () => {
       code: 'bad_key',
     },
     { name: 'seq 0', compact: signed({ seq: 0 }), code: 'bad_encoding' },
-    { name: 'a name beyond 128 bytes', compact: signed({ name: 'é'.repeat(65) }), code: 'bad_encoding' },
+    { name: 'a name longer than 128 bytes', compact: signed({ name: 'é'.repeat(65) }), code: 'bad_encoding' },
     { name: 'an unknown member', compact: signed({ role: 'admin' }), code: 'bad_encoding' },
     { name: 'more than 8 KiB', compact: `${jws}${'A'.repeat(8192)}`, code: 'too_large' },
-  ])('refuses $name', async ({ compact, code }) => {
+  ])('rejects $name', async ({ compact, code }) => {
     await expect(refusalOf(() => verifyKeyset(compact))).resolves.toMatchObject({ code });
   });
 });
 
-test('createKeyset() refuses what verifyKeyset() would', async () => {
+test('createKeyset() rejects a name that verifyKeyset() would reject', async () => {
   const call = () => createKeyset({ sig, enc, seq: 1, iat, name: 'é'.repeat(65) });
   await expect(refusalOf(call)).resolves.toMatchObject({ code: 'bad_encoding' });
 });

@@ -1,9 +1,15 @@
-/** Keysets: a signature key's own statement of which encryption key belongs to it (docs/protocol.md#3-identity). @module */
+/**
+ * Creates and verifies keysets. A keyset is a statement in which a signing key names its encryption key
+ * (docs/protocol.md#3-identity).
+ * @module
+ */
 import { canonicalize, keysetClaims, limits, parseJws, readClaims, typ, type JcsObject } from '@letterlock/protocol';
 import { signatureInvalid, signJws, verifyJws } from './jws.ts';
 import { importSealingKey, importVerifyingKey, type SealingKey, type SigningKey, type VerifyingKey } from './keys.ts';
 
-/** A verified keyset. `id` = thumbprint of `sig`; `jws` is what was verified. Expiry is the caller's to judge. */
+/**
+ * A verified keyset. `id` is the thumbprint of `sig`, and `jws` is the signed original. The caller must check `exp`.
+ */
 export interface Keyset {
   readonly id: string;
   readonly sig: VerifyingKey;
@@ -15,8 +21,11 @@ export interface Keyset {
   readonly jws: string;
 }
 
-/** Signs a keyset. @param o - `seq` rises with each change of `enc`; `name` is for display only, ≤ 128 bytes. */
-export function createKeyset(o: {
+/**
+ * Signs a keyset.
+ * @param options - `seq` must increase whenever `enc` changes. `name` is only for display and has at most 128 bytes.
+ */
+export function createKeyset(options: {
   readonly sig: SigningKey;
   readonly enc: SealingKey;
   readonly seq: number;
@@ -25,18 +34,22 @@ export function createKeyset(o: {
   readonly exp?: number | undefined;
 }): string {
   const claims = canonicalize({
-    enc: o.enc.jwk as unknown as JcsObject,
-    exp: o.exp,
-    iat: o.iat,
-    name: o.name,
-    seq: o.seq,
-    sig: o.sig.jwk as unknown as JcsObject,
+    enc: options.enc.jwk as unknown as JcsObject,
+    exp: options.exp,
+    iat: options.iat,
+    name: options.name,
+    seq: options.seq,
+    sig: options.sig.jwk as unknown as JcsObject,
   });
   readClaims(keysetClaims, claims);
-  return signJws({ typ: typ.keyset, key: o.sig, claims });
+  return signJws({ typ: typ.keyset, key: options.sig, claims });
 }
 
-/** Reads and verifies a keyset with the key inside it. @throws 'bad_encoding' form, 'bad_key' policy, 'bad_proof' signature. */
+/**
+ * Parses a keyset and verifies it with the signing key that it contains.
+ * @throws 'bad_encoding' if it is malformed, 'bad_key' if a key violates the policy, or 'bad_proof' if the signature is
+ * invalid.
+ */
 export function verifyKeyset(jws: string): Keyset {
   const parsed = parseJws(jws, typ.keyset, limits.keysetBytes);
   const claims = readClaims(keysetClaims, parsed.payload);

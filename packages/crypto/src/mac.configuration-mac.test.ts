@@ -8,7 +8,7 @@ const kek = SecretBytes.copy(bytes);
 const text = '{"gen":1,"v":1}';
 
 describe('configurationMac()', () => {
-  test('is what the formula of the protocol says', () => {
+  test('matches the formula in the protocol', () => {
     const key = new Uint8Array(hkdfSync('sha256', bytes, new Uint8Array(0), 'letterlock/v1/cfg', 32));
     expect(configurationMac(kek, text)).toBe(createHmac('sha256', key).update(text).digest('base64url'));
   });
@@ -24,7 +24,7 @@ describe('isConfigurationMac()', () => {
     { name: 'another key', key: SecretBytes.random(32), of: text, given: mac },
     { name: 'another MAC', key: kek, of: text, given: configurationMac(kek, '{}') },
     { name: 'a shorter MAC', key: kek, of: text, given: mac.slice(0, 40) },
-  ])('refuses $name', ({ key, of, given }) => {
+  ])('rejects $name', ({ key, of, given }) => {
     expect(isConfigurationMac(key, of, given)).toBe(false);
   });
 });

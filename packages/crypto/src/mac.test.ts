@@ -6,12 +6,12 @@ import { SecretBytes } from './secret-bytes.ts';
 describe('MacKey', () => {
   const data = Buffer.from('what do ya want for nothing?');
 
-  test('gives the known answer of RFC 4231, test case 2', () => {
+  test('matches test case 2 of RFC 4231', () => {
     const key = new MacKey(SecretBytes.take(Buffer.from('Jefe')));
     expect(key.of(data).toString('hex')).toBe('5bdcc146bf60754e6a042426089575c75a003f089d2739839dec58b964ec3843');
   });
 
-  test('gives what OpenSSL gives for keys and data of every length, one after the other', () => {
+  test('matches OpenSSL for various key and data lengths when a key is reused', () => {
     for (const keyBytes of [1, 32, 63, 64, 65, 200]) {
       const bytes = randomBytes(keyBytes);
       const key = new MacKey(SecretBytes.copy(bytes));
@@ -22,7 +22,7 @@ describe('MacKey', () => {
     }
   });
 
-  test('outlives the bytes that it was made of, and gives nothing once it was disposed of', () => {
+  test('works after the source key is disposed of, and throws after its own disposal', () => {
     const bytes = SecretBytes.take(Buffer.from('Jefe'));
     const key = new MacKey(bytes);
     const before = key.of(data);

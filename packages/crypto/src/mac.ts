@@ -1,6 +1,6 @@
 /**
- * HMAC-SHA-256: under a key that is padded once, and of the seal configuration (docs/protocol.md#8-seal-and-unseal), under a key that only the master key
- * gives.
+ * HMAC-SHA-256: a fast implementation for keys that are used many times, and the MAC that protects the seal
+ * configuration (docs/protocol.md#8-seal-and-unseal).
  * @module
  */
 import { hash, createHmac } from 'node:crypto';
@@ -11,34 +11,38 @@ import { SecretBytes } from './secret-bytes.ts';
 
 const blockBytes = 64;
 const hashBytes = 32;
-/** For the names of records and for nonces; more is made when it is needed. */
+/** The initial space for data, which fits record names and nonces. The buffer grows when necessary. */
 const usualDataBytes = 192;
 
 /**
- * Two hashes take a seventh of the time of an Hmac object.
+ * An HMAC-SHA-256 key with precomputed padding. It computes the two hashes directly, which is seven times as fast as
+ * using Node's Hmac object.
  * @source RFC 2104 §2
  */
 export class MacKey implements Disposable {
-  /** The key with the inner padding, then room for the data. */
+  /** The key XORed with the inner padding, followed by space for the data. */
   #inner: SecretBytes;
-  /** The key with the outer padding, then room for the inner hash. */
+  /** The key XORed with the outer padding, followed by space for the inner hash. */
   readonly #outer: SecretBytes;
 
-  /** @param key - copied: the caller's to dispose of */
+  /** @param key - It is copied, so the caller must still dispose of it. */
   constructor(key: SecretBytes) {
     const block = key.lengthBytes > blockBytes ? sha256(key.expose()) : key.expose();
     this.#inner = padded(block, 0x36, usualDataBytes);
     this.#outer = padded(block, 0x5c, hashBytes);
   }
 
-  /** The MAC, 32 bytes in Node's shared pool: copy what is kept. @throws TypeError after disposal */
+  /**
+   * Computes the 32-byte MAC. The result is in Node's shared buffer pool, so copy it if you retain it.
+   * @throws TypeError if the key has been disposed of.
+   */
   of(data: Uint8Array): Buffer {
     const end = blockBytes + data.length;
-    if (end > this.#inner.lengthBytes) this.#makeRoom(2 * end);
+    if (end > this.#inner.lengthBytes) this.#grow(2 * end);
     const inner = this.#inner.expose();
     inner.set(data, blockBytes);
     const outer = this.#outer.expose();
-    // Text comes from the library in a third of the time of a buffer.
+    // Node returns a hash as a string three times as fast as it returns a Buffer.
     const innerHash = hash('sha256', inner.subarray(0, end), 'binary');
     for (let at = 0; at < hashBytes; at += 1) outer[blockBytes + at] = innerHash.charCodeAt(at);
     return Buffer.from(hash('sha256', outer, 'binary'), 'binary');
@@ -49,7 +53,7 @@ export class MacKey implements Disposable {
     this.#outer[Symbol.dispose]();
   }
 
-  #makeRoom(lengthBytes: number): void {
+  #grow(lengthBytes: number): void {
     using small = this.#inner;
     const large = new Uint8Array(lengthBytes);
     large.set(small.expose().subarray(0, blockBytes));
@@ -57,13 +61,16 @@ export class MacKey implements Disposable {
   }
 }
 
-/** HMAC-SHA-256(KDF(KEK, '', "cfg"), canonical text without `mac`), 43 characters. */
+/**
+ * Computes the MAC of the seal configuration as 43 base64url characters. The key is KDF(KEK, '', "cfg"), and
+ * `canonical` is the configuration's canonical JSON without `mac`.
+ */
 export function configurationMac(kek: SecretBytes, canonical: string): string {
   using key = deriveKey(kek, new Uint8Array(0), labels.configuration);
   return createHmac('sha256', key.expose()).update(encodeUtf8(canonical)).digest('base64url');
 }
 
-/** Whether `mac` is that of the canonical text. */
+/** Verifies the MAC of the seal configuration in constant time. */
 export function isConfigurationMac(kek: SecretBytes, canonical: string, mac: string): boolean {
   return equalConstantTime(decodeBase64url(configurationMac(kek, canonical)), decodeBase64url(mac));
 }

@@ -1,6 +1,6 @@
 /**
- * Takes RSAES-OAEP's padding away after a smart card has done the RSA step: many cards do nothing but that step. Its time tells
- * a little about the padding, so nobody who may try often can reach it.
+ * Removes RSAES-OAEP padding, for smart cards that perform only the raw RSA operation. Its timing leaks a little about
+ * the padding, so it must not be reachable by anyone who can make many attempts.
  * @module
  */
 import { hash, timingSafeEqual } from 'node:crypto';
@@ -10,14 +10,16 @@ const hashBytes = 32;
 const emptyLabelHash = hash('sha256', '', 'buffer');
 
 /**
- * EME-OAEP decoding with SHA-256, MGF1 with SHA-256 and no label.
- * @param encoded - as long as the modulus; stays the caller's to erase. @returns undefined, the same for every failure. @source RFC 8017 §7.1.2
+ * Performs EME-OAEP decoding with SHA-256, MGF1 with SHA-256, and an empty label.
+ * @param encoded - The encoded message, with the length of the modulus. The caller must erase it.
+ * @returns The message, or undefined for any failure.
+ * @source RFC 8017 §7.1.2
  */
 export function removeOaepPadding(encoded: Uint8Array): SecretBytes | undefined {
   if (encoded.length < 2 * hashBytes + 2) return undefined;
-  const seed = masked(encoded.subarray(1, 1 + hashBytes), encoded.subarray(1 + hashBytes));
-  const block = masked(encoded.subarray(1 + hashBytes), seed);
-  // All of the block is looked at, whatever is wrong with it.
+  const seed = applyMask(encoded.subarray(1, 1 + hashBytes), encoded.subarray(1 + hashBytes));
+  const block = applyMask(encoded.subarray(1 + hashBytes), seed);
+  // Scan the whole block even after an error, so that the timing does not reveal where the error is.
   let isBad = encoded[0]! | (timingSafeEqual(block.subarray(0, hashBytes), emptyLabelHash) ? 0 : 1);
   let isBefore = 1;
   let start = 0;
@@ -35,8 +37,11 @@ export function removeOaepPadding(encoded: Uint8Array): SecretBytes | undefined 
   return message;
 }
 
-/** Bytes XOR MGF1 of a seed. @source RFC 8017 §B.2.1 */
-function masked(bytes: Uint8Array, seed: Uint8Array): Uint8Array {
+/**
+ * XORs bytes with the MGF1 mask of a seed.
+ * @source RFC 8017 §B.2.1
+ */
+function applyMask(bytes: Uint8Array, seed: Uint8Array): Uint8Array {
   const result = new Uint8Array(bytes);
   const input = new Uint8Array(seed.length + 4);
   input.set(seed);

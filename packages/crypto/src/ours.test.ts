@@ -1,6 +1,6 @@
 /**
- * vectors/ours: bytes that released versions wrote. Everything deterministic is computed again byte by byte; the rest must
- * open and verify to what the file says.
+ * Checks compatibility with the data in vectors/ours, which released versions wrote. Deterministic values are
+ * recomputed and compared byte for byte. The rest must decrypt and verify to the recorded values.
  * @module
  */
 import { createPrivateKey } from 'node:crypto';
@@ -64,7 +64,7 @@ const openingKey = (name: string): OpeningKey => openingKeyOf(createPrivateKey({
 const secret = (text: string): SecretBytes => SecretBytes.take(decodeBase64url(text));
 const instance = publicOf(signingKey('instance'));
 
-/** SHA-256 of every file: a change of stored bytes must be a change of this table, which nobody should make. */
+/** The SHA-256 hash of every vector file. Released data never changes, so do not edit existing entries. */
 const hashes: Readonly<Record<string, string>> = {
   'audit-trails.json': 'uGLpzT5AlMQxrNu7teN6RcNYrj7ho5SFQSeIe_VIu2w',
   'barrier-record.json': 'd5Ifp1FQv2uoWzbicdLVA15eQaRYzsyjX8ZMuBjFMGM',
@@ -81,12 +81,12 @@ const hashes: Readonly<Record<string, string>> = {
   'state.json': 'AfZsiQ0fuBPqw24VKnGed6rHZsSvMTiDQzjn2x46z8E',
 };
 
-test('no stored byte was changed', () => {
+test('the released vector files are unchanged', () => {
   const now = readdirSync(folder).map((name) => [name, hash43(readFileSync(join(folder, name)))] as const);
   expect(Object.fromEntries(now)).toEqual(hashes);
 });
 
-/** A stored JWS against the same object made now: equal up to the signature, and equal at all where signing is deterministic. */
+/** Compares a stored JWS with a newly created one. Signatures are compared only for Ed25519, which is deterministic. */
 function compareJws(stored: string, made: string, key: SigningKey, jwsTyp: JwsTyp): void {
   const anyClaims = (value: JcsValue): JcsValue => value;
   openJws(stored, { typ: jwsTyp, key: publicOf(key), claims: anyClaims });
@@ -105,14 +105,17 @@ interface KeysetCase {
   readonly more: { readonly name?: string; readonly exp?: number };
   readonly jws: string;
 }
-test.each(read('keyset') as KeysetCase[])('keyset $name', ({ sig, enc, seq, iat, more, jws }) => {
-  const key = signingKey(sig);
-  const encryption = publicOfOpening(openingKey(enc));
-  compareJws(jws, createKeyset({ sig: key, enc: encryption, seq, iat, ...more }), key, typ.keyset);
-  const keyset = verifyKeyset(jws);
-  expect(keyset).toMatchObject({ id: key.thumbprint, seq, iat, ...more });
-  expect(keyset.enc.thumbprint).toBe(encryption.thumbprint);
-});
+test.each(read('keyset') as KeysetCase[])(
+  'verifies and reproduces the released keyset $name',
+  ({ sig, enc, seq, iat, more, jws }) => {
+    const key = signingKey(sig);
+    const encryption = publicOfOpening(openingKey(enc));
+    compareJws(jws, createKeyset({ sig: key, enc: encryption, seq, iat, ...more }), key, typ.keyset);
+    const keyset = verifyKeyset(jws);
+    expect(keyset).toMatchObject({ id: key.thumbprint, seq, iat, ...more });
+    expect(keyset.enc.thumbprint).toBe(encryption.thumbprint);
+  },
+);
 
 type ProofParameters = Omit<Parameters<typeof createProof>[0], 'key'>;
 interface ProofCase {
@@ -121,7 +124,7 @@ interface ProofCase {
   readonly claims: ProofParameters;
   readonly jws: string;
 }
-test.each(read('proof') as ProofCase[])('proof $name', ({ key, claims, jws }) => {
+test.each(read('proof') as ProofCase[])('verifies and reproduces the released proof $name', ({ key, claims, jws }) => {
   compareJws(jws, createProof({ key: signingKey(key), ...claims }), signingKey(key), typ.proof);
   expect(parseProof(jws).claims).toMatchObject({ htm: claims.method, htu: claims.target, bh: claims.bodyHash });
 });
@@ -135,12 +138,12 @@ interface EnvelopeCase {
   readonly content: string;
   readonly envelope: Envelope;
 }
-describe.each(read('envelope') as EnvelopeCase[])('envelope $name', (stored) => {
+describe.each(read('envelope') as EnvelopeCase[])('the released envelope $name', (stored) => {
   const { header, envelope } = stored;
   const fileKey = secret(stored.fileKey);
   const readNow = readEnvelope(envelopeReader(envelope, ''));
 
-  test('header and hashes, byte by byte', () => {
+  test('has the expected header and hashes', () => {
     const document = canonicalize(header);
     expect(envelope.hdr).toBe(encodeBase64url(Buffer.from(document)));
     expect(readNow.eh).toBe(hash43(document));
@@ -148,7 +151,7 @@ describe.each(read('envelope') as EnvelopeCase[])('envelope $name', (stored) => 
     expect(readNow.slotKids).toEqual(stored.recipients.map((name) => openingKey(name).thumbprint));
   });
 
-  test('signature', () => {
+  test('has a valid signature', () => {
     const writer = signingKey(stored.writer);
     const claims = { eh: readNow.eh, ph: hash43(envelope.payload), sh: envelope.slots.map((slot) => hash43(slot)) };
     compareJws(envelope.sig, signJws({ typ: typ.envelope, key: writer, claims }), writer, typ.envelope);
@@ -157,7 +160,7 @@ describe.each(read('envelope') as EnvelopeCase[])('envelope $name', (stored) => 
     }).not.toThrow();
   });
 
-  test('payload, byte by byte under its IV', async () => {
+  test('has a payload that decrypts and can be reproduced with its IV', async () => {
     const [head, empty, iv, ciphertext, tag] = envelope.payload.split('.') as [string, string, string, string, string];
     const key = deriveBytes(fileKey, decodeBase64url(readNow.eh), labels.payload);
     const content = decodeBase64url(stored.content);
@@ -185,20 +188,23 @@ interface DeliveryCase {
   readonly claims: DeliveryClaims;
   readonly answer: DeliveryResponse;
 }
-test.each(read('delivery') as DeliveryCase[])('delivery $name', async ({ encryptionKey, expected, claims, answer }) => {
-  const made = signJws({ typ: typ.delivery, key: signingKey('instance'), claims });
-  compareJws(answer.dlv, made, signingKey('instance'), typ.delivery);
-  expect(deliveryClaims(claims as unknown as JcsValue, '')).toEqual(claims);
-  const opened = await openDelivery({
-    answer: deliveryResponse(answer, ''),
-    expected,
-    instanceKey: instance,
-    deliveryKey: openingKey('delivery'),
-    encryptionKeys: [openingKey(encryptionKey)],
-  });
-  expect(opened.delivery).toEqual(claims);
-  expect(Buffer.from(decodeContent(opened.content.expose()).content).toString()).toMatch(/^hunter2 of (?:once|kv) /);
-});
+test.each(read('delivery') as DeliveryCase[])(
+  'decrypts the released delivery $name',
+  async ({ encryptionKey, expected, claims, answer }) => {
+    const made = signJws({ typ: typ.delivery, key: signingKey('instance'), claims });
+    compareJws(answer.dlv, made, signingKey('instance'), typ.delivery);
+    expect(deliveryClaims(claims as unknown as JcsValue, '')).toEqual(claims);
+    const opened = await openDelivery({
+      answer: deliveryResponse(answer, ''),
+      expected,
+      instanceKey: instance,
+      deliveryKey: openingKey('delivery'),
+      encryptionKeys: [openingKey(encryptionKey)],
+    });
+    expect(opened.delivery).toEqual(claims);
+    expect(Buffer.from(decodeContent(opened.content.expose()).content).toString()).toMatch(/^hunter2 of (?:once|kv) /);
+  },
+);
 
 interface ReceiptCase {
   readonly name: string;
@@ -206,7 +212,7 @@ interface ReceiptCase {
   readonly jws: string;
 }
 const receipts = read('receipt') as ReceiptCase[];
-test.each(receipts)('receipt $name', ({ claims, jws }) => {
+test.each(receipts)('verifies and reproduces the released receipt $name', ({ claims, jws }) => {
   const made = signJws({ typ: typ.receipt, key: signingKey('instance'), claims });
   compareJws(jws, made, signingKey('instance'), typ.receipt);
   const { id, eh, nonce } = claims;
@@ -214,18 +220,18 @@ test.each(receipts)('receipt $name', ({ claims, jws }) => {
   expect(receiptClaims(claims as unknown as JcsValue, '')).toEqual(claims);
 });
 
-test('receipts of every state', () => {
+test('the released receipts cover every state', () => {
   const states = ['STORED', 'CLAIMED', 'OPENED', 'BURNED', 'EXPIRED', 'REVOKED', 'DESTROYED'];
   expect(receipts.map(({ name }) => name)).toEqual(states);
 });
 
-test('state statement', () => {
+test('verifies and reproduces the released state statement', () => {
   const { claims, jws } = read('state') as { readonly claims: StateClaims; readonly jws: string };
   compareJws(jws, signJws({ typ: typ.state, key: signingKey('instance'), claims }), signingKey('instance'), typ.state);
   expect(verifyState(jws, instance, { tls: claims.tls })).toEqual(claims);
 });
 
-test('operation', () => {
+test('verifies and reproduces the released operation', () => {
   const stored = read('operation') as { readonly key: string; readonly operation: Operation; readonly jws: string };
   const { operation, oh } = readOperation(stored.jws);
   expect(operation).toEqual(stored.operation);
@@ -249,7 +255,7 @@ interface RecordFile {
   readonly segments: readonly { readonly path: string; readonly name: string }[];
 }
 const recordFile = read('barrier-record') as RecordFile;
-test.each(recordFile.records)('barrier record $name, byte by byte under its salt and IV', (stored) => {
+test.each(recordFile.records)('decrypts and reproduces the released barrier record $name', (stored) => {
   const record = decodeBase64url(stored.record);
   const termKey = secret(recordFile.termKey);
   const { path, generation } = stored;
@@ -268,11 +274,11 @@ test.each(recordFile.records)('barrier record $name, byte by byte under its salt
   expect(Buffer.concat([head, record.subarray(5, 33), now.ciphertext, now.tag])).toEqual(Buffer.from(record));
 });
 
-test.each(recordFile.segments)('name of the segment $path in the store', ({ path, name }) => {
+test.each(recordFile.segments)('reproduces the released store name of the segment $path', ({ path, name }) => {
   expect(storeKeySegment(new MacKey(secret(recordFile.termKey)), path)).toBe(name);
 });
 
-test('keeper slot', async () => {
+test('decrypts the released keeper slot', async () => {
   const stored = read('keeper-slot') as Readonly<Record<'keeper' | 'podEncryption' | 'slot' | 'content', string>> & {
     readonly answer: DeliveryResponse;
     readonly expected: ExpectedDelivery;
@@ -308,7 +314,7 @@ test('a delivery plan, a slot that requires it, and content that contains it sti
   expect([Buffer.from(detached.map).toString(), detached.jws]).toEqual([stored.map, jws]);
 });
 
-test('shares', async () => {
+test('decrypts and combines the released shares', async () => {
   const stored = read('share') as {
     readonly masterKey: string;
     readonly k: number;

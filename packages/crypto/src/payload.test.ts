@@ -1,4 +1,7 @@
-/** Payloads: commitment, padding, and one refusal for everything. @module */
+/**
+ * Tests the payload's key commitment and padding, and that all failures look the same.
+ * @module
+ */
 import { describe, expect, test } from '@jest/globals';
 import {
   decodeBase64url,
@@ -24,7 +27,7 @@ const header = { id, kc: fileKeyCommitment(fileKey, id) } as unknown as Envelope
 const payload = sealPayload({ content: Buffer.from('hunter2'), fileKey, eh });
 const valid = { payload, fileKey, header, eh };
 
-/** A payload whose padded plaintext is given as it is. */
+/** Encrypts a payload without padding it, so that tests can supply invalid padding. */
 function sealPadded(padded: Uint8Array, members: Record<string, unknown> = {}): string {
   const head = { alg: 'dir', enc: 'A256GCM', typ: typ.payload, eh, ...members };
   const key = deriveKey(fileKey, decodeBase64url(eh), labels.payload);
@@ -42,7 +45,7 @@ const short = {
 const document = JSON.stringify(toProblemDocument(new ProblemError('bad_envelope')));
 
 describe('openPayload()', () => {
-  test.each([0, 1, 251, 252, 253, 508, 65_536, 524_288])('gives back %i bytes, padded to 256', async (length) => {
+  test.each([0, 1, 251, 252, 253, 508, 65_536, 524_288])('returns %i bytes, padded to 256', async (length) => {
     const content = Buffer.alloc(length, 0x5a);
     const sealed = sealPayload({ content, fileKey, eh });
     const opened = await openPayload({ ...valid, payload: sealed });
@@ -54,7 +57,7 @@ describe('openPayload()', () => {
     { name: 'another file key', change: { fileKey: SecretBytes.random(32) } },
     { name: 'a commitment to another key', change: { header: { ...header, kc: hash43('other') } } },
     { name: 'a commitment under another id', change: { header: { ...header, id: randomIdentifier() } } },
-    { name: 'a file key of another length that is committed to', change: short },
+    { name: 'a committed file key of the wrong length', change: short },
     { name: 'a changed ciphertext', change: { payload: withFlippedBit(payload, 3, 5) } },
     { name: 'a changed tag', change: { payload: withFlippedBit(payload, 4, 5) } },
     { name: 'a changed IV', change: { payload: withFlippedBit(payload, 2, 5) } },
@@ -71,13 +74,16 @@ describe('openPayload()', () => {
     { name: 'zip', change: { payload: sealPadded(padded, { zip: 'DEF' }) } },
     { name: 'a non-zero pad byte', change: { payload: sealPadded(changed(255, 1)) } },
     { name: 'a length beyond the end', change: { payload: sealPadded(changed(0, 1)) } },
-    { name: 'a pad of 256', change: { payload: sealPadded(Buffer.concat([padded, Buffer.alloc(256)])) } },
-    { name: 'a length that is no multiple of 256', change: { payload: sealPadded(padded.subarray(0, 255)) } },
+    {
+      name: 'a whole extra block of padding',
+      change: { payload: sealPadded(Buffer.concat([padded, Buffer.alloc(256)])) },
+    },
+    { name: 'a length that is not a multiple of 256', change: { payload: sealPadded(padded.subarray(0, 255)) } },
     { name: 'no padding at all', change: { payload: sealPadded(Buffer.from('hunter2')) } },
     { name: 'more than 512 KiB', change: { payload: sealPadded(pad(Buffer.alloc(524_289))) } },
-  ])('gives the one refusal for $name', async ({ change }) => {
+  ])('throws the same error for $name', async ({ change }) => {
     const refusal = await refusalOf(() => openPayload({ ...valid, ...change }));
-    // What a caller can see and what the log says are both the same for all rows.
+    // Both the caller's error and the logged reason are identical for every row.
     const { code, status, message, detail, reason, members } = refusal;
     expect({ code, status, message, detail, reason, members }).toEqual({
       code: 'bad_envelope',
@@ -90,7 +96,7 @@ describe('openPayload()', () => {
     expect(JSON.stringify(toProblemDocument(refusal))).toBe(document);
   });
 
-  test('the commitment is compared before the payload is looked at', async () => {
+  test('checks the key commitment before parsing the payload', async () => {
     const refusal = await refusalOf(() =>
       openPayload({ ...valid, payload: 'no JWE', fileKey: SecretBytes.random(32) }),
     );
@@ -100,20 +106,20 @@ describe('openPayload()', () => {
 
 describe('unpad()', () => {
   test.each([
-    { name: 'nothing', bytes: new Uint8Array(0) },
+    { name: 'empty input', bytes: new Uint8Array(0) },
     { name: 'less than a block', bytes: new Uint8Array(255) },
-    { name: 'a block more than needed', bytes: new Uint8Array(512) },
+    { name: 'an unnecessary extra block', bytes: new Uint8Array(512) },
     { name: 'a length one too long', bytes: changed(3, 253) },
     { name: 'a huge length', bytes: changed(0, 0xff) },
-  ])('refuses $name', ({ bytes }) => {
+  ])('rejects $name', ({ bytes }) => {
     expect(unpad(bytes)).toBeUndefined();
   });
 
-  test('is defined by pad: any one byte of a pad set is refused', () => {
+  test('rejects a non-zero byte anywhere in the padding', () => {
     for (let at = 11; at < 256; at += 1) expect(unpad(changed(at, 0x80))).toBeUndefined();
   });
 
-  test('gives a view inside a larger buffer', () => {
+  test('works on a view into a larger buffer', () => {
     const larger = Buffer.concat([Buffer.alloc(3, 0xff), padded]);
     expect(Buffer.from(unpad(larger.subarray(3))!).toString()).toBe('hunter2');
   });

@@ -1,6 +1,6 @@
 /**
- * The payload of an envelope: content under a key that is derived from the file key and the header's hash. An error does not say which of commitment, tag and
- * padding was wrong.
+ * Encrypts and decrypts an envelope's payload, with a key derived from the file key and the header's hash. Errors do
+ * not reveal whether the key commitment, the tag or the padding was wrong.
  * @module
  */
 import {
@@ -22,42 +22,48 @@ import { sealContent } from './slot.ts';
 
 export const fileKeyBytes = 32;
 
-/** `kc`: the commitment to a file key under an envelope's id, 43 characters. @source docs/protocol.md#5-envelope */
+/**
+ * Computes the header's `kc` field, which commits an envelope ID to one file key. It has 43 base64url characters.
+ * @source docs/protocol.md#5-envelope
+ */
 export function fileKeyCommitment(fileKey: SecretBytes, id: string): string {
   using commitment = deriveKey(fileKey, decodeBase64url(id), labels.commitment);
   return encodeBase64url(commitment.expose());
 }
 
-/** Seals content under Kp. @param o - `eh` is the header's hash, 43 characters. */
-export function sealPayload(o: {
+/**
+ * Pads and encrypts an envelope's content.
+ * @param options - `eh` is the base64url hash of the envelope's header.
+ */
+export function sealPayload(options: {
   readonly content: Uint8Array;
   readonly fileKey: SecretBytes;
   readonly eh: string;
 }): string {
-  using key = deriveKey(o.fileKey, decodeBase64url(o.eh), labels.payload);
-  const head = JSON.stringify({ alg: 'dir', enc: 'A256GCM', typ: typ.payload, eh: o.eh });
-  const padded = pad(o.content);
+  using key = deriveKey(options.fileKey, decodeBase64url(options.eh), labels.payload);
+  const head = JSON.stringify({ alg: 'dir', enc: 'A256GCM', typ: typ.payload, eh: options.eh });
+  const padded = pad(options.content);
   const compact = sealContent(encodeBase64url(encodeUtf8(head)), new Uint8Array(0), key.expose(), padded);
   padded.fill(0);
   return compact;
 }
 
 /**
- * Opens a payload: key commitment first, then the tag, then the padding.
- * @throws 'bad_envelope', the same for every failure.
+ * Decrypts a payload. It checks the key commitment, the tag and the padding, in that order.
+ * @throws 'bad_envelope', whatever the cause.
  */
-export function openPayload(o: {
+export function openPayload(options: {
   readonly payload: string;
   readonly fileKey: SecretBytes;
   readonly header: EnvelopeHeader;
   readonly eh: string;
 }): Promise<SecretBytes> {
   return new Promise((resolve) => {
-    resolve(openPayloadNow(o));
+    resolve(openPayloadNow(options));
   });
 }
 
-/** Whether a file key is the one that an envelope's header commits to, in constant time. */
+/** Returns whether an envelope's header commits to this file key. The comparison takes constant time. */
 export function isCommittedTo(fileKey: SecretBytes, header: Pick<EnvelopeHeader, 'id' | 'kc'>): boolean {
   return equalConstantTime(encodeUtf8(fileKeyCommitment(fileKey, header.id)), encodeUtf8(header.kc));
 }
@@ -65,7 +71,10 @@ export function isCommittedTo(fileKey: SecretBytes, header: Pick<EnvelopeHeader,
 const blockBytes = 256;
 const lengthBytes = 4;
 
-/** Pads content into fresh memory outside Node's shared pool. @source docs/protocol.md#5-envelope */
+/**
+ * Prefixes content with its length and pads it to a multiple of 256 bytes, in memory outside Node's shared pool.
+ * @source docs/protocol.md#5-envelope
+ */
 export function pad(content: Uint8Array): Uint8Array {
   const padded = new Uint8Array(Math.ceil((lengthBytes + content.length) / blockBytes) * blockBytes);
   new DataView(padded.buffer).setUint32(0, content.length);
@@ -73,7 +82,7 @@ export function pad(content: Uint8Array): Uint8Array {
   return padded;
 }
 
-/** The content inside, as a view; undefined unless the padding is exactly what `pad` writes. */
+/** Returns a view of the content, or undefined unless the padding is exactly what `pad` writes. */
 export function unpad(padded: Uint8Array): Uint8Array | undefined {
   if (padded.length === 0 || padded.length % blockBytes !== 0) return undefined;
   const length = new DataView(padded.buffer, padded.byteOffset, padded.byteLength).getUint32(0);
@@ -84,14 +93,16 @@ export function unpad(padded: Uint8Array): Uint8Array | undefined {
   return other === 0 ? padded.subarray(lengthBytes, end) : undefined;
 }
 
-function openPayloadNow(o: Parameters<typeof openPayload>[0]): SecretBytes {
+function openPayloadNow(options: Parameters<typeof openPayload>[0]): SecretBytes {
   try {
-    if (o.fileKey.lengthBytes !== fileKeyBytes || !isCommittedTo(o.fileKey, o.header)) throw new TypeError('kc');
-    const parsed = parseJwe(o.payload, typ.payload, limits.bodyBytes);
+    if (options.fileKey.lengthBytes !== fileKeyBytes || !isCommittedTo(options.fileKey, options.header))
+      throw new TypeError('kc');
+    const parsed = parseJwe(options.payload, typ.payload, limits.bodyBytes);
     const { alg, enc, eh } = parsed.header;
-    if (alg !== 'dir' || enc !== 'A256GCM' || eh !== o.eh || parsed.encryptedKey.length > 0) throw new TypeError('eh');
-    const key = deriveBytes(o.fileKey, decodeBase64url(o.eh), labels.payload);
-    // node:crypto rather than jose: 64 KiB take a third of the time, and the form is already checked.
+    if (alg !== 'dir' || enc !== 'A256GCM' || eh !== options.eh || parsed.encryptedKey.length > 0)
+      throw new TypeError('eh');
+    const key = deriveBytes(options.fileKey, decodeBase64url(options.eh), labels.payload);
+    // Use node:crypto instead of jose: it is three times as fast for 64 KiB, and the format has already been checked.
     const aad = Buffer.from(parsed.protectedPart, 'latin1');
     const padded = decryptGcm(key, parsed.iv, aad, parsed.ciphertext, parsed.tag);
     key.fill(0);

@@ -1,4 +1,7 @@
-/** Peer unseal: what the formats bind. @module */
+/**
+ * Tests the formats for unsealing a replica through a peer.
+ * @module
+ */
 import { describe, expect, test } from '@jest/globals';
 import { typ } from '@letterlock/protocol';
 import { hash43, randomIdentifier } from './bytes.ts';
@@ -17,7 +20,7 @@ const to = publicOfOpening(receiver);
 describe('readBoot()', () => {
   const claims = { boot: hash43('boot'), exp: 2, iat: 1, td: 'prod.example' };
 
-  test('gives back what was signed, and by whom', () => {
+  test('returns the claims and the signer', () => {
     const read = readBoot(signBoot(signer, claims));
     expect(read.claims).toEqual({ ...claims, sig: signer.jwk });
     expect(read.signer.thumbprint).toBe(signer.thumbprint);
@@ -26,10 +29,10 @@ describe('readBoot()', () => {
   test.each([
     { name: 'a changed statement', jws: withFlippedBit(signBoot(signer, claims), 2, 0) },
     {
-      name: "another one's key in it",
+      name: "a statement that contains a different key from the signer's",
       jws: signJws({ typ: typ.boot, key: signer, claims: { ...claims, sig: { ...generateSigningKey().jwk } } }),
     },
-  ])('refuses $name', async ({ jws }) => {
+  ])('rejects $name', async ({ jws }) => {
     await expect(refusalOf(() => readBoot(jws))).resolves.toMatchObject({ code: 'bad_proof' });
   });
 });
@@ -37,7 +40,7 @@ describe('readBoot()', () => {
 describe('openPeerKek()', () => {
   const kek = SecretBytes.random(32);
 
-  test('gives the KEK to the one it was sealed to', async () => {
+  test('returns the KEK to its recipient', async () => {
     using opened = await openPeerKek(await sealPeerKek({ to, gen: 7, kek }), receiver, 7);
     expect(opened.equals(kek)).toBe(true);
   });
@@ -45,12 +48,12 @@ describe('openPeerKek()', () => {
   test.each([
     { name: 'another generation', key: receiver, gen: 8, code: 'conflict' },
     { name: 'another receiver', key: stranger, gen: 7, code: 'bad_envelope' },
-  ])('refuses $name', async ({ key, gen, code }) => {
+  ])('rejects $name', async ({ key, gen, code }) => {
     const jwe = await sealPeerKek({ to, gen: 7, kek });
     await expect(refusalOf(() => openPeerKek(jwe, key, gen))).resolves.toMatchObject({ code });
   });
 
-  test.each([35, 37])('refuses a plaintext of %i bytes', async (length) => {
+  test.each([35, 37])('rejects a plaintext of %i bytes', async (length) => {
     const plaintext = new Uint8Array(length);
     plaintext[3] = 7;
     const jwe = await sealJwe({ typ: typ.peerShare, to, header: {}, plaintext });
@@ -59,7 +62,7 @@ describe('openPeerKek()', () => {
 });
 
 describe('openPeer()', () => {
-  test('accepts the key that it is told alone', async () => {
+  test('accepts only a signature by the expected key', async () => {
     const k = await sealPeerKek({ to, gen: 1, kek: SecretBytes.random(32) });
     const claims = { boot: hash43('boot'), gen: 1, inst: randomIdentifier(), k };
     const jws = signPeer(signer, claims);

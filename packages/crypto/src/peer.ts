@@ -1,6 +1,7 @@
 /**
- * Peer unseal (docs/protocol.md#81-peer-unseal): the statement of a static identity about boot keys, and the KEK on its way to
- * an attested start. The KEK stays binary, so that every copy can be filled with zeros.
+ * The formats for unsealing a replica through a peer (docs/protocol.md#81-peer-unseal): the statement in which a static
+ * identity vouches for a process's boot keys, and the key encryption key (KEK) encrypted to that process. The KEK is
+ * never converted to a string, so that every copy can be zeroed.
  * @module
  */
 import { bootClaims, lifetimes, parseJws, peerClaims, ProblemError, readClaims, typ } from '@letterlock/protocol';
@@ -13,12 +14,15 @@ import { openJwe, sealJwe } from './slot.ts';
 const kekBytes = 32;
 const statementCharacters = 8192;
 
-/** Signs a `letterlock-boot+jws`; `sig` is filled in. */
+/** Signs a boot statement (`letterlock-boot+jws`), and adds the signer's public key as `sig`. */
 export function signBoot(key: SigningKey, claims: Omit<BootClaims, 'sig'>): string {
   return signJws({ typ: typ.boot, key, claims: { ...claims, sig: { ...key.jwk } } });
 }
 
-/** Reads a statement that its own key has signed; whose key that is, is the caller's to ask. @throws 'bad_encoding', 'bad_key', 'bad_proof' */
+/**
+ * Verifies a boot statement with the key that it contains. The caller must decide whether it trusts that key.
+ * @throws 'bad_encoding', 'bad_key', 'bad_proof'
+ */
 export function readBoot(jws: string): { readonly claims: BootClaims; readonly signer: VerifyingKey } {
   const parsed = parseJws(jws, typ.boot, statementCharacters);
   const claims = readClaims(bootClaims, parsed.payload);
@@ -27,15 +31,18 @@ export function readBoot(jws: string): { readonly claims: BootClaims; readonly s
   return { claims, signer };
 }
 
-/** What a statement is held against. */
+/** The values that a boot statement must match. */
 export interface ExpectedBoot {
-  /** Computed from the keys that were presented, never as the other end says it. */
+  /** The boot fingerprint. Compute it from the keys that the peer presented, and never accept the peer's own claim. */
   readonly boot: string;
   readonly trustDomain: string;
   readonly nowSeconds: number;
 }
 
-/** Every way in which a statement by the right key can be the wrong one. Two machines, two clocks: it may be from a little ahead. */
+/**
+ * The checks that a correctly signed boot statement must still pass. `iat` may be slightly in the future, because the
+ * two machines' clocks can differ.
+ */
 const bootViolations: readonly {
   readonly reason: string;
   readonly isFound: (claims: BootClaims, expected: ExpectedBoot) => boolean;
@@ -44,29 +51,35 @@ const bootViolations: readonly {
   { reason: 'attestation_trust_domain', isFound: ({ td }, { trustDomain }) => td !== trustDomain },
   { reason: 'attestation_time', isFound: ({ exp }, { nowSeconds }) => exp <= nowSeconds },
   { reason: 'attestation_time', isFound: ({ iat }, { nowSeconds }) => iat > nowSeconds + lifetimes.issuedAtSkew },
-  // Who had the key for a moment could otherwise sign for years.
+  // Limit the lifetime, or someone with brief access to the key could sign statements that last for years.
   { reason: 'attestation_time', isFound: ({ exp, iat }) => exp > iat + lifetimes.bootStatement },
 ];
 
-/** Why a statement is not about this start, now; undefined if it is. @source docs/protocol.md#81-peer-unseal */
+/**
+ * Returns the reason why a boot statement is not valid for this process at this time, or undefined if it is valid.
+ * @source docs/protocol.md#81-peer-unseal
+ */
 export function bootViolation(claims: BootClaims, expected: ExpectedBoot): string | undefined {
   return bootViolations.find(({ isFound }) => isFound(claims, expected))?.reason;
 }
 
-/** Seals `u32 gen ‖ KEK` to the `benc` of an attested start, as `letterlock-peer+jwe`. */
-export async function sealPeerKek(o: {
+/** Encrypts `u32 gen ‖ KEK` to the boot encryption key of an attested process, as a `letterlock-peer+jwe`. */
+export async function sealPeerKek(options: {
   readonly to: SealingKey;
   readonly gen: number;
   readonly kek: SecretBytes;
 }): Promise<string> {
   using plaintext = SecretBytes.take(new Uint8Array(4 + kekBytes));
   const bytes = plaintext.expose();
-  new DataView(bytes.buffer).setUint32(0, o.gen);
-  bytes.set(o.kek.expose(), 4);
-  return await sealJwe({ typ: typ.peerShare, to: o.to, header: {}, plaintext: bytes });
+  new DataView(bytes.buffer).setUint32(0, options.gen);
+  bytes.set(options.kek.expose(), 4);
+  return await sealJwe({ typ: typ.peerShare, to: options.to, header: {}, plaintext: bytes });
 }
 
-/** @returns the KEK, which is the caller's to dispose of. @throws 'bad_envelope' if it does not open, 'conflict' for another generation */
+/**
+ * Decrypts the KEK that a peer sent. The caller must dispose of it.
+ * @throws 'bad_envelope' if decryption fails, or 'conflict' if the KEK has a different generation.
+ */
 export async function openPeerKek(jwe: string, key: OpeningKey, gen: number): Promise<SecretBytes> {
   const opened = await openJwe(jwe, { typ: typ.peerShare, key });
   using plaintext = opened.plaintext;
@@ -78,12 +91,15 @@ export async function openPeerKek(jwe: string, key: OpeningKey, gen: number): Pr
   return SecretBytes.copy(bytes.subarray(4));
 }
 
-/** Signs the answer with the instance key. */
+/** Signs the response to a peer's unseal request with the instance key. */
 export function signPeer(key: SigningKey, claims: PeerClaims): string {
   return signJws({ typ: typ.peer, key, claims: { ...claims } });
 }
 
-/** @throws 'bad_encoding', 'bad_proof' */
+/**
+ * Verifies a peer's response to an unseal request and returns its claims.
+ * @throws 'bad_encoding', 'bad_proof'
+ */
 export function openPeer(jws: string, key: VerifyingKey): PeerClaims {
   return openJws(jws, { typ: typ.peer, key, claims: peerClaims, maximumCharacters: statementCharacters });
 }

@@ -1,18 +1,22 @@
 /**
- * PEM as people save it: with text of OpenSSL around it, CRLF, a byte order mark, UTF-16, indented, or on one line. What a block holds never becomes a string.
+ * A tolerant PEM parser. It accepts surrounding text, CRLF, a byte order mark, UTF-16, indentation, and blocks on a
+ * single line. `readPemBlocks` never converts a block's content to a string, so that private keys can be erased.
  * @module
  */
 import { X509Certificate } from 'node:crypto';
 import { toUtf8 } from '@letterlock/protocol';
 import { certificatePem } from './self-signed-certificate.ts';
 
-/** One block. The bytes are the caller's to erase. */
+/** One PEM block. The caller must erase its bytes. */
 export interface PemBlock {
-  /** Such as `PRIVATE KEY`. */
+  /** The block's type, such as `PRIVATE KEY`. */
   readonly label: string;
-  /** Whether it begins with the headers of a key that is encrypted in the way of old. @source RFC 1421 §4.6.1.1 */
+  /**
+   * Whether the block has the `Proc-Type` header of legacy PEM encryption.
+   * @source RFC 1421 §4.6.1.1
+   */
   readonly isEncrypted: boolean;
-  /** The block as RFC 7468 writes it. */
+  /** The block, normalised to the format of RFC 7468. */
   readonly pem: Buffer<ArrayBuffer>;
 }
 
@@ -24,11 +28,17 @@ const [begin, end, dashes] = ['-----BEGIN ', '-----END ', '-----'].map((text) =>
 const keyWords = Buffer.from('PRIVATE KEY');
 const headerWords = Buffer.from('Proc-Type:');
 const lineCharacters = 64;
-/** The shortest key fills a line; no identifier or name beside a block is as long. */
+/**
+ * A run of this many base64 characters outside a block counts as part of a key. Even the shortest key fills a line, and
+ * the names and IDs that appear next to blocks are shorter.
+ */
 const partCharacters = 60;
 const [newline, carriageReturn, backslash] = [0x0a, 0x0d, 0x5c];
 
-/** All blocks of a file, none for one without. @throws TypeError for one that is damaged */
+/**
+ * Returns all PEM blocks in a file, which may be none.
+ * @throws TypeError if a block is malformed.
+ */
 export function readPemBlocks(file: Uint8Array): readonly PemBlock[] {
   const utf8 = toUtf8(file);
   const text = Buffer.from(utf8.buffer, utf8.byteOffset, utf8.byteLength);
@@ -42,14 +52,14 @@ export function readPemBlocks(file: Uint8Array): readonly PemBlock[] {
       const labelEnd = rest.indexOf(dashes, start + begin.length);
       const bodyEnd = labelEnd < 0 ? -1 : rest.indexOf(end, labelEnd);
       if (bodyEnd < 0) throw new TypeError('a PEM block has no end');
-      // A label is public; only it becomes a string.
+      // The label is not secret, so it may become a string.
       const label = rest.subarray(start + begin.length, labelEnd).toString('latin1');
       const tail = Buffer.from(`${label}${dashes.toString()}`);
       const tailStart = bodyEnd + end.length;
       if (!rest.subarray(tailStart, tailStart + tail.length).equals(tail)) {
         throw new TypeError('a PEM block has no end');
       }
-      blocks.push(blockOf(label, rest.subarray(labelEnd + dashes.length, bodyEnd)));
+      blocks.push(normaliseBlock(label, rest.subarray(labelEnd + dashes.length, bodyEnd)));
       rest = rest.subarray(tailStart + tail.length);
     }
   } catch (error) {
@@ -61,21 +71,24 @@ export function readPemBlocks(file: Uint8Array): readonly PemBlock[] {
 }
 
 /**
- * A file of certificates or of a key as text, for those who need a string: every block as RFC 7468 writes it, and a certificate
- * in DER, as Windows exports it, as PEM. What is broken or something else stays as it is: the caller says so.
+ * Converts a certificate or key file to normalised PEM text, for APIs that need a string. It also converts a DER
+ * certificate, as Windows exports it. Malformed or unknown content is returned unchanged for the caller to report.
  */
 export function readPemText(file: Uint8Array): string {
-  const asItIs = Buffer.from(toUtf8(file)).toString('latin1');
+  const original = Buffer.from(toUtf8(file)).toString('latin1');
   try {
     if (file[0] === 0x30) return certificatePem(new X509Certificate(file).raw);
     const blocks = readPemBlocks(file);
-    return blocks.length === 0 ? asItIs : blocks.map(({ pem }) => pem.toString('latin1')).join('');
+    return blocks.length === 0 ? original : blocks.map(({ pem }) => pem.toString('latin1')).join('');
   } catch {
-    return asItIs;
+    return original;
   }
 }
 
-/** Text may stand around blocks, but not a key whose first or last line was lost: the next one would take its place. */
+/**
+ * Rejects key material in the text between blocks. If a key had lost its first or last line, the next key in the file
+ * would otherwise be used silently.
+ */
 function checkOutside(text: Buffer, hasBlocks: boolean): void {
   if (!hasBlocks) return;
   let run = 0;
@@ -84,21 +97,24 @@ function checkOutside(text: Buffer, hasBlocks: boolean): void {
     if (run === partCharacters) break;
   }
   if (run === partCharacters || text.includes(keyWords)) {
-    throw new TypeError('a part of a key stands outside its PEM blocks');
+    throw new TypeError('a part of a key is outside its PEM blocks');
   }
 }
 
-function blockOf(label: string, body: Buffer): PemBlock {
+function normaliseBlock(label: string, body: Buffer): PemBlock {
   const [head, tail] = [`-----BEGIN ${label}-----\n`, `-----END ${label}-----\n`];
   const isEncrypted = body.includes(headerWords);
-  const content = isEncrypted ? linesOf(body) : base64Of(body);
+  const content = isEncrypted ? normaliseLines(body) : normaliseBase64(body);
   const pem = Buffer.concat([Buffer.from(head), content, Buffer.from(tail)]);
   content.fill(0);
   return { label, isEncrypted, pem };
 }
 
-/** The base64 in lines of 64, whatever white space it had; `\n` in two characters is the line end of JSON and of variables. */
-function base64Of(body: Buffer): Buffer {
+/**
+ * Reformats base64 into lines of 64 characters. It drops white space, and also escapes such as `\n`, which appear when
+ * a key is copied from JSON or an environment variable.
+ */
+function normaliseBase64(body: Buffer): Buffer {
   const lines = Buffer.allocUnsafeSlow(body.length + Math.ceil(body.length / lineCharacters) + 1);
   let [length, characters] = [0, 0];
   for (let index = 0; index < body.length; index += 1) {
@@ -108,22 +124,22 @@ function base64Of(body: Buffer): Buffer {
       lines[length++] = octet;
       characters += 1;
       if (characters % lineCharacters === 0) lines[length++] = newline;
-    } else if (!isBlank(octet)) {
+    } else if (!isWhitespace(octet)) {
       lines.fill(0);
-      throw new TypeError('a PEM block holds something else than base64');
+      throw new TypeError('a PEM block contains characters that are not base64');
     }
   }
   if (characters % lineCharacters !== 0) lines[length++] = newline;
   return lines.subarray(0, length);
 }
 
-/** The lines without what stands around them; of the headers' ones blanks inside count. */
-function linesOf(body: Buffer): Buffer {
+/** Removes indentation and carriage returns. Spaces inside a line are preserved, because the headers need them. */
+function normaliseLines(body: Buffer): Buffer {
   const lines = Buffer.allocUnsafeSlow(body.length + 1);
   let length = 0;
   for (const octet of body) {
     const isAtStart = length === 0 || lines[length - 1] === newline;
-    const isIndent = isAtStart && isBlank(octet) && octet !== newline;
+    const isIndent = isAtStart && isWhitespace(octet) && octet !== newline;
     if (!isIndent && octet !== carriageReturn && !(length === 0 && octet === newline)) lines[length++] = octet;
   }
   return lines.subarray(0, length);
@@ -139,6 +155,6 @@ function isBase64(octet: number): boolean {
   );
 }
 
-function isBlank(octet: number): boolean {
+function isWhitespace(octet: number): boolean {
   return octet === 0x20 || (octet >= 0x09 && octet <= 0x0d) || octet === 0;
 }

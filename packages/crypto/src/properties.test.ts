@@ -1,4 +1,7 @@
-/** Properties that hold for any input: what is sealed opens, and nothing with one bit flipped does. @module */
+/**
+ * Property tests: encrypted or signed data survives a round trip, and flipping any bit makes it invalid.
+ * @module
+ */
 import { describe, expect, test } from '@jest/globals';
 import fc from 'fast-check';
 import { typ, type JcsObject, type JcsValue } from '@letterlock/protocol';
@@ -17,7 +20,7 @@ import { withFlippedBit } from './testing/compact.ts';
 import { deliver } from './testing/delivered.ts';
 import { refusalOf } from './testing/problems.ts';
 
-// A fixed seed: a failure must be the same on every machine, and new seeds belong to a fuzzing run.
+// The seed is fixed so that a failure reproduces on every machine. Trying new seeds is the job of a fuzzing run.
 const runs = { numRuns: 60, seed: 20_260_901 };
 const bytes = (maximum: number) => fc.uint8Array({ maxLength: maximum });
 const signer = generateSigningKey();
@@ -37,8 +40,8 @@ const document: fc.Arbitrary<JcsObject> = fc.dictionary(
   { maxKeys: 5 },
 );
 
-describe('open(seal(x)) = x', () => {
-  test('JWS', () => {
+describe('a round trip preserves', () => {
+  test('the claims of a JWS', () => {
     fc.assert(
       fc.property(document, (claims) => {
         const compact = signJws({ typ: typ.bundle, key: signer, claims });
@@ -48,7 +51,7 @@ describe('open(seal(x)) = x', () => {
     );
   });
 
-  test('JWE', async () => {
+  test('the plaintext of a JWE', async () => {
     await fc.assert(
       fc.asyncProperty(bytes(300), async (plaintext) => {
         const sealed = sealJweNow({ typ: typ.peerShare, to: publicOfOpening(receiver), header: {}, plaintext });
@@ -59,7 +62,7 @@ describe('open(seal(x)) = x', () => {
     );
   });
 
-  test('payload, whose length tells nothing finer than 256 bytes', async () => {
+  test('a payload, whose length is padded to 256 bytes', async () => {
     await fc.assert(
       fc.asyncProperty(bytes(2000), fc.uint8Array({ minLength: 32, maxLength: 32 }), async (content, key) => {
         const fileKey = SecretBytes.take(key);
@@ -75,7 +78,7 @@ describe('open(seal(x)) = x', () => {
     );
   });
 
-  test('barrier record, under its own path only', async () => {
+  test('a barrier record, but only under its own path', async () => {
     await fc.assert(
       fc.asyncProperty(bytes(300), fc.string(), fc.string(), async (plaintext, path, other) => {
         const termKey = SecretBytes.random(32);
@@ -89,7 +92,7 @@ describe('open(seal(x)) = x', () => {
     );
   });
 
-  test('padding and metadata', () => {
+  test('content with padding and metadata', () => {
     fc.assert(
       fc.property(bytes(1000), fc.string({ unit: 'grapheme', maxLength: 40 }), (content, title) => {
         expect(Buffer.from(unpad(pad(content))!).equals(content)).toBe(true);
@@ -101,7 +104,7 @@ describe('open(seal(x)) = x', () => {
     );
   });
 
-  test('any k shares of n, in any order', async () => {
+  test('the master key, given any k of n shares in any order', async () => {
     const choice = fc
       .integer({ min: 1, max: 16 })
       .chain((n) => fc.record({ n: fc.constant(n), k: fc.integer({ min: 1, max: n }) }))
@@ -127,7 +130,7 @@ describe('open(seal(x)) = x', () => {
     );
   });
 
-  test('fewer than k shares of n never, also where k is lied about', async () => {
+  test('nothing of the master key with fewer than k shares, even if the threshold is understated', async () => {
     const choice = fc
       .integer({ min: 2, max: 16 })
       .chain((n) => fc.record({ n: fc.constant(n), k: fc.integer({ min: 2, max: n }) }))

@@ -1,4 +1,7 @@
-/** RFC 3394 (AES key wrap), section 4.6: 256 bits under 256 bits. @module */
+/**
+ * Tests AES key wrap against RFC 3394, section 4.6: a 256-bit key wrapped with a 256-bit key.
+ * @module
+ */
 import { expect, test } from '@jest/globals';
 import { wrapKey } from './key-management.ts';
 import { rfcVectors } from './testing/rfc-vectors.ts';
@@ -12,6 +15,6 @@ const [wrappingKey, key, wrapped] = [vector.wrappingKey, vector.key, vector.wrap
   Buffer.from(hex, 'hex'),
 );
 
-test('RFC 3394 section 4.6', () => {
+test('wrapKey() matches RFC 3394 section 4.6', () => {
   expect(wrapKey(wrappingKey!, key!)).toEqual(wrapped);
 });

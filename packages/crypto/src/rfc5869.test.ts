@@ -15,7 +15,7 @@ interface KeyDerivationVector {
 const { vectors } = rfcVectors('rfc5869') as { readonly vectors: readonly KeyDerivationVector[] };
 const hex = (text: string): Buffer => Buffer.from(text, 'hex');
 
-test.each(vectors)('RFC 5869 $name', ({ ikm, salt, info, okm }) => {
+test.each(vectors)('hkdfSha256() matches RFC 5869 $name', ({ ikm, salt, info, okm }) => {
   expect(Buffer.from(hkdfSha256(hex(ikm), hex(salt), hex(info), 42)).toString('hex')).toBe(okm);
 });
 
@@ -23,13 +23,13 @@ describe('deriveKey()', () => {
   const key = SecretBytes.copy(hex('0b'.repeat(32)));
   const salt = hex('0c'.repeat(16));
 
-  test('is HKDF with info letterlock/v1/ and the label, 32 bytes', () => {
+  test('derives 32 bytes with HKDF, using letterlock/v1/ and the label as info', () => {
     const derived = deriveKey(key, salt, labels.record);
     const expected = hkdfSha256(key.expose(), salt, encodeUtf8('letterlock/v1/rec'), 32);
     expect(Buffer.from(derived.expose())).toEqual(Buffer.from(expected));
   });
 
-  test('gives another key for every label and every salt', () => {
+  test('returns a different key for each label and salt', () => {
     const names = Object.values(labels) as Label[];
     const derived = names.map((label) => Buffer.from(deriveKey(key, salt, label).expose()).toString('hex'));
     expect(new Set(derived).size).toBe(names.length);

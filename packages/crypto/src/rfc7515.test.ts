@@ -1,4 +1,8 @@
-/** RFC 7515 (JWS), appendix A and C: each example is what it says, and is taken or refused by us as the vector file notes. @module */
+/**
+ * Tests the JWS examples in RFC 7515, appendices A and C. Each is valid, and we accept or reject it as the vector file
+ * specifies.
+ * @module
+ */
 import { describe, expect, test } from '@jest/globals';
 import { compactVerify, importJWK } from 'jose';
 import { decodeBase64url, encodeBase64url, parseJws, typ } from '@letterlock/protocol';
@@ -31,7 +35,7 @@ describe('RFC 7515 appendix A', () => {
     expect(verifyBytes(Buffer.concat([signatureInput(compact), Buffer.alloc(1)]), verifier, own)).toBe(false);
   });
 
-  test.each(vectors)('$name is none of our objects', async ({ compact }) => {
+  test.each(vectors)('$name is rejected as a Letterlock JWS', async ({ compact }) => {
     await expect(refusalOf(() => parseJws(compact, typ.proof, 4096))).resolves.toMatchObject({ code: 'bad_encoding' });
   });
 
@@ -52,7 +56,7 @@ describe('RFC 7515 appendix A', () => {
   });
 });
 
-test('RFC 7515 appendix C', () => {
+test('base64url encoding matches RFC 7515 appendix C', () => {
   expect(encodeBase64url(Uint8Array.from(base64url.octets))).toBe(base64url.text);
   expect([...decodeBase64url(base64url.text)]).toEqual(base64url.octets);
 });

@@ -1,4 +1,8 @@
-/** RFC 7516 (JWE), appendix A: the content encryption that we use computes; the key encryptions are all refused. @module */
+/**
+ * Tests the JWE examples in RFC 7516, appendix A. Our content encryption matches, and we reject all of their key
+ * encryption algorithms.
+ * @module
+ */
 import { describe, expect, test } from '@jest/globals';
 import { compactDecrypt, importJWK } from 'jose';
 import { typ } from '@letterlock/protocol';
@@ -20,7 +24,7 @@ describe('RFC 7516 appendix A', () => {
     }
   });
 
-  test('A.1: A256GCM under its content key', () => {
+  test('A.1 decrypts with A256GCM and its content key', () => {
     const { contentKey, compact, plaintext } = vectors.find(({ name }) => name.startsWith('A.1'))!;
     const [head, , iv, ciphertext, tag] = compact.split('.').map((part) => Buffer.from(part, 'base64url'));
     expect(head!.toString()).toBe('{"alg":"RSA-OAEP","enc":"A256GCM"}');
@@ -29,7 +33,7 @@ describe('RFC 7516 appendix A', () => {
     expect(opened.toString()).toBe(plaintext);
   });
 
-  test('A.3 is a correct JWE, so that its refusal is ours', async () => {
+  test('A.3 decrypts with jose, which shows that only our policy rejects it', async () => {
     const { key, compact, plaintext } = vectors.find(({ name }) => name.startsWith('A.3'))!;
     const opened = await compactDecrypt(compact, await importJWK({ ...key }, 'A128KW'));
     expect(Buffer.from(opened.plaintext).toString()).toBe(plaintext);

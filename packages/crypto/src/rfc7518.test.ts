@@ -18,7 +18,7 @@ const vector = rfcVectors('rfc7518') as {
   readonly derivedKey: string;
 };
 
-test('RFC 7518 appendix C', () => {
+test('key agreement and concatKdf() match RFC 7518 appendix C', () => {
   const publicKey = createPublicKey({ key: publicMembersOf(vector.static), format: 'jwk' });
   const secret = diffieHellman({ privateKey: privateKeyOf(vector.ephemeral), publicKey });
   expect(secret.toString('base64url')).toBe(vector.sharedSecret);
@@ -26,7 +26,7 @@ test('RFC 7518 appendix C', () => {
   expect(concatKdf(secret, info).subarray(0, 16).toString('base64url')).toBe(vector.derivedKey);
 });
 
-test('the default info is that of ECDH-ES+A256KW without parties', () => {
+test('concatKdf() defaults to ECDH-ES+A256KW without party information', () => {
   const secret = Buffer.from(vector.sharedSecret, 'base64url');
   expect(concatKdf(secret)).toEqual(concatKdf(secret, concatKdfInfo('ECDH-ES+A256KW', '', '', 256)));
 });

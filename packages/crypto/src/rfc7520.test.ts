@@ -1,4 +1,8 @@
-/** RFC 7520 (JOSE cookbook), sections 4 and 5: each example is what it says, is refused by us, and our primitives give its intermediate values. @module */
+/**
+ * Tests the examples in RFC 7520 (the JOSE cookbook), sections 4 and 5. Each is valid but rejected by our policy, and
+ * our primitives reproduce its intermediate values.
+ * @module
+ */
 import { createDecipheriv, createPublicKey, diffieHellman } from 'node:crypto';
 import { describe, expect, test } from '@jest/globals';
 import { compactDecrypt, compactVerify, importJWK } from 'jose';
@@ -33,7 +37,7 @@ describe('RFC 7520 section 4', () => {
     await expect(refusalOf(() => parseJws(compact, typ.proof, 4096))).resolves.toMatchObject({ code: 'bad_encoding' });
   });
 
-  test('4.2: an RSA key has one algorithm', () => {
+  test('4.2 does not verify, because an RSA key is used only with PS256', () => {
     const verifier = importVerifyingKey(publicMembersOf(signatures[0]!.key!));
     expect(verifier.algorithm).toBe('PS256');
     expect(verifyBytes(signatureInput(signatures[0]!.compact), verifier, signatureOf(signatures[0]!.compact))).toBe(
@@ -41,7 +45,7 @@ describe('RFC 7520 section 4', () => {
     );
   });
 
-  test.each(signatures.slice(1))('$name has no key of ours', async ({ key }) => {
+  test.each(signatures.slice(1))('$name has a key that our policy rejects', async ({ key }) => {
     await expect(refusalOf(() => importVerifyingKey(key))).resolves.toMatchObject({ code: 'bad_key' });
   });
 });
@@ -63,7 +67,7 @@ describe('RFC 7520 section 5', () => {
     }
   });
 
-  test('5.2: A256GCM under its content key', () => {
+  test('5.2 decrypts with A256GCM and its content key', () => {
     const { contentKey, compact, plaintext } = encryption('5.2');
     const [head = '', , iv, ciphertext, tag] = compact.split('.');
     const bytes = (part: string | undefined): Buffer => Buffer.from(part!, 'base64url');

@@ -13,17 +13,17 @@ const { signature } = rfcVectors('rfc8037') as {
 const verifier = importVerifyingKey(publicMembersOf(signature.key!));
 
 describe('RFC 8037 appendix A', () => {
-  test('A.3: thumbprint', () => {
+  test('A.3: the thumbprint matches', () => {
     expect(verifier.thumbprint).toBe(signature.thumbprint);
   });
 
-  test('A.4, A.5: signs and verifies byte by byte', () => {
+  test('A.4, A.5: the signature matches exactly and verifies', () => {
     const input = signatureInput(signature.compact);
     expect(signBytes(input, signingKeyOf(privateKeyOf(signature.key!)))).toEqual(signatureOf(signature.compact));
     expect(verifyBytes(input, verifier, signatureOf(signature.compact))).toBe(true);
   });
 
-  test('A.4 is refused as an object: EdDSA is not the name', async () => {
+  test('A.4 is rejected as a Letterlock JWS, which names the algorithm Ed25519 instead of EdDSA', async () => {
     expect(verifier.algorithm).toBe('Ed25519');
     await expect(refusalOf(() => parseJws(signature.compact, typ.proof, 4096))).resolves.toMatchObject({
       code: 'bad_encoding',

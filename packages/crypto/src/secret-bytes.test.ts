@@ -1,4 +1,7 @@
-/** SecretBytes: never seen, zeroed at the end. @module */
+/**
+ * Checks that SecretBytes never reveals its content and is zeroed on disposal.
+ * @module
+ */
 import { inspect } from 'node:util';
 import { describe, expect, test } from '@jest/globals';
 import { SecretBytes } from './secret-bytes.ts';
@@ -22,13 +25,13 @@ describe('SecretBytes', () => {
     expect(shown).not.toContain([...Buffer.from(marker)].join(','));
   });
 
-  test('compares content, and content of another length as different', () => {
+  test('compares by content, and treats different lengths as unequal', () => {
     expect(secret.equals(SecretBytes.copy(Buffer.from(marker)))).toBe(true);
     expect(secret.equals(SecretBytes.copy(Buffer.from(marker.toUpperCase())))).toBe(false);
     expect(secret.equals(SecretBytes.copy(Buffer.from(`${marker}x`)))).toBe(false);
   });
 
-  test('takes without a copy, copies with one, and zeroes what it owns at the end of the block', () => {
+  test('take() uses the array, copy() copies it, and disposal zeroes the owned bytes', () => {
     const taken = new Uint8Array([1, 2, 3]);
     const copied = new Uint8Array([1, 2, 3]);
     let ended: SecretBytes;
@@ -54,14 +57,14 @@ describe('SecretBytes', () => {
     { name: 'an array of wider numbers', given: new Uint16Array([1, 2]) },
     { name: 'an ArrayBuffer', given: new ArrayBuffer(2) },
     { name: 'a number', given: 2 },
-    { name: 'nothing', given: undefined },
-  ])('are not made of $name', ({ given }) => {
-    const refused = new TypeError('Cannot make secret bytes: bytes must be a Uint8Array');
+    { name: 'undefined', given: undefined },
+  ])('cannot be created from $name', ({ given }) => {
+    const refused = new TypeError('Cannot create secret bytes: bytes must be a Uint8Array');
     expect(() => SecretBytes.copy(given as never)).toThrow(refused);
     expect(() => SecretBytes.take(given as never)).toThrow(refused);
   });
 
-  test.each(['32', Number.NaN, 1.5, undefined])('have no random ones of the length %s', (length) => {
+  test.each(['32', Number.NaN, 1.5, undefined])('random() rejects the length %s', (length) => {
     expect(() => SecretBytes.random(length as never)).toThrow('lengthBytes must be a whole number');
   });
 
@@ -73,7 +76,7 @@ describe('SecretBytes', () => {
     }).not.toThrow();
   });
 
-  test('random bytes are not the same twice, and outside the shared pool', () => {
+  test('random() returns different bytes each time, outside the shared pool', () => {
     const first = SecretBytes.random(32);
     expect(first.equals(SecretBytes.random(32))).toBe(false);
     expect(first.expose().buffer.byteLength).toBe(32);

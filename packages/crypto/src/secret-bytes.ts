@@ -1,4 +1,7 @@
-/** Bytes that must not be seen: prints as "[redacted]", compares in constant time, is filled with zeros when disposed. @module */
+/**
+ * A container for secrets that prints as "[redacted]", compares in constant time, and is zeroed on disposal.
+ * @module
+ */
 import { randomFillSync, timingSafeEqual } from 'node:crypto';
 import { inspect, types } from 'node:util';
 
@@ -9,18 +12,18 @@ export class SecretBytes implements Disposable {
   #bytes: Uint8Array | undefined;
 
   private constructor(bytes: Uint8Array) {
-    // From JavaScript a string would come out as no bytes at all.
-    if (!types.isUint8Array(bytes)) throw new TypeError('Cannot make secret bytes: bytes must be a Uint8Array');
+    // A JavaScript caller could pass a string, which would otherwise be treated as no bytes.
+    if (!types.isUint8Array(bytes)) throw new TypeError('Cannot create secret bytes: bytes must be a Uint8Array');
     this.#bytes = bytes;
   }
 
-  /** Fresh random bytes in memory of their own, outside Node's shared pool. */
+  /** Creates random bytes in their own memory, outside Node's shared buffer pool. */
   static random(lengthBytes: number): SecretBytes {
-    // NaN and most texts would give no bytes.
+    // NaN and most strings would otherwise produce an empty secret.
     if (!Number.isSafeInteger(lengthBytes)) {
-      throw new TypeError('Cannot make secret bytes: lengthBytes must be a whole number');
+      throw new TypeError('Cannot create secret bytes: lengthBytes must be a whole number');
     }
-    if (lengthBytes < 0) throw new RangeError('Cannot make secret bytes: lengthBytes must not be negative');
+    if (lengthBytes < 0) throw new RangeError('Cannot create secret bytes: lengthBytes must not be negative');
     return new SecretBytes(randomFillSync(new Uint8Array(lengthBytes)));
   }
 
@@ -29,7 +32,7 @@ export class SecretBytes implements Disposable {
     return new SecretBytes(bytes);
   }
 
-  /** Copies; the original stays the caller's to erase. */
+  /** Copies the bytes. The caller must still erase the original. */
   static copy(bytes: Uint8Array): SecretBytes {
     return new SecretBytes(types.isUint8Array(bytes) ? new Uint8Array(bytes) : bytes);
   }
@@ -38,7 +41,10 @@ export class SecretBytes implements Disposable {
     return this.expose().length;
   }
 
-  /** The live bytes, not a copy. @throws TypeError after disposal. */
+  /**
+   * Returns the underlying bytes, not a copy.
+   * @throws TypeError after disposal.
+   */
   expose(): Uint8Array {
     if (this.#bytes === undefined) throw new TypeError('Cannot use secret bytes: they were disposed of');
     return this.#bytes;
@@ -60,7 +66,7 @@ export class SecretBytes implements Disposable {
     return redacted;
   }
 
-  /** For who prints it to see what it is. */
+  /** Redacts the content in `console.log` and `util.inspect`, and tells the developer how to read it. */
   [inspect.custom](): string {
     return '[redacted: expose() gives the bytes]';
   }

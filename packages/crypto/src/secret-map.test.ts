@@ -8,7 +8,7 @@ const bytes = (text: string): Uint8Array => Buffer.from(text);
 const refused = expect.objectContaining({ code: 'bad_encoding' });
 
 describe('encodeSecretMap()', () => {
-  test('writes what another implementation of canonical JSON writes', () => {
+  test('matches another implementation of canonical JSON', () => {
     fc.assert(
       fc.property(
         fc.dictionary(fc.stringMatching(/^[-_a-zA-Z][-._a-zA-Z0-9]{0,8}$/), fc.uint8Array({ maxLength: 40 }), {
@@ -32,7 +32,7 @@ describe('encodeSecretMap()', () => {
     );
   });
 
-  test('keeps keys of digits in the order of their characters', () => {
+  test('sorts numeric keys as strings', () => {
     using written = encodeSecretMap(new Map([2, 10].map((n) => [String(n), bytes('a')])));
     expect(Buffer.from(written.expose()).toString()).toBe('{"10":"YQ","2":"YQ"}');
   });
@@ -41,16 +41,16 @@ describe('encodeSecretMap()', () => {
     { name: 'no key', entries: [] },
     { name: 'an empty key', entries: ['' as string] },
     { name: 'a key with a quote', entries: ['a"'] },
-    { name: 'a key that is a folder', entries: ['.'] },
-    { name: 'a key that is the folder above', entries: ['..'] },
+    { name: 'the key "."', entries: ['.'] },
+    { name: 'the key ".."', entries: ['..'] },
     { name: 'too many keys', entries: Array.from({ length: limits.keysPerSecret + 1 }, (_, n) => `k${n}`) },
-  ])('refuses $name', ({ entries }) => {
+  ])('rejects $name', ({ entries }) => {
     expect(() => encodeSecretMap(new Map(entries.map((key) => [key, bytes('a')])))).toThrow('Cannot write a secret');
   });
 
   const encodeValue = (size: number) => encodeSecretMap(new Map([['password', new Uint8Array(size)]]));
 
-  test.each([393_170, 500_000])('refuses a value of %i bytes and states how many bytes fit', (size) => {
+  test.each([393_170, 500_000])('rejects a value of %i bytes and states how many bytes fit', (size) => {
     expect(() => encodeValue(size)).toThrow(`too long at ${size} bytes, and 393169 bytes fit`);
   });
 
@@ -62,23 +62,23 @@ describe('encodeSecretMap()', () => {
 
 describe('decodeSecretMap()', () => {
   test.each([
-    { name: 'nothing', text: '' },
+    { name: 'empty input', text: '' },
     { name: 'no keys', text: '{}' },
     { name: 'keys out of order', text: '{"b":"YQ","a":"YQ"}' },
-    { name: 'a key twice', text: '{"a":"YQ","a":"YQ"}' },
+    { name: 'a duplicate key', text: '{"a":"YQ","a":"YQ"}' },
     { name: 'an empty key', text: '{"":"YQ"}' },
     { name: 'a key outside the alphabet', text: '{"a/b":"YQ"}' },
-    { name: 'a key that is the folder above', text: '{"..":"YQ"}' },
+    { name: 'the key ".."', text: '{"..":"YQ"}' },
     { name: 'white space', text: '{"a": "YQ"}' },
     { name: 'a value with padding', text: '{"a":"YQ=="}' },
     { name: 'a value with stray bits', text: '{"a":"YR"}' },
     { name: 'a value of impossible length', text: '{"a":"YWJjZ"}' },
-    { name: 'a value of the other alphabet', text: '{"a":"+w"}' },
+    { name: 'a value in standard base64', text: '{"a":"+w"}' },
     { name: 'a number', text: '{"a":1}' },
-    { name: 'bytes behind', text: '{"a":"YQ"}\n' },
-    { name: 'no end', text: '{"a":"YQ"' },
-    { name: 'a string without end', text: '{"a":"YQ' },
-  ])('refuses $name', ({ text }) => {
+    { name: 'trailing bytes', text: '{"a":"YQ"}\n' },
+    { name: 'a missing closing brace', text: '{"a":"YQ"' },
+    { name: 'an unterminated string', text: '{"a":"YQ' },
+  ])('rejects $name', ({ text }) => {
     expect(() => decodeSecretMap(bytes(text))).toThrow(refused);
   });
 });

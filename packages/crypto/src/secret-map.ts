@@ -1,9 +1,13 @@
-/** The content of a binding's secret: a canonical JSON object from key to base64url value, read and written as bytes. Values never become strings. @module */
+/**
+ * Encodes and decodes the content of a binding's secret: a canonical JSON object that maps keys to base64url values. It
+ * works on bytes, so that values never become strings, which cannot be erased.
+ * @module
+ */
 import { encodeUtf8, limits, ProblemError } from '@letterlock/protocol';
 import { encodeContent } from './content.ts';
 import { SecretBytes } from './secret-bytes.ts';
 
-/** Media type of such content. */
+/** The media type of an encoded secret map. */
 export const secretMapType = 'application/vnd.letterlock.map+json';
 const keyPattern = /^(?!\.{1,2}$)[-._a-zA-Z0-9]{1,253}$/;
 const alphanumeric = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789';
@@ -12,17 +16,20 @@ const valueOf = new Uint8Array(256).fill(0xff);
 for (const [value, character] of alphabet.entries()) valueOf[character] = value;
 const [open, close, quote, colon, comma, equals] = [0x7b, 0x7d, 0x22, 0x3a, 0x2c, 0x3d];
 
-/** Whether a text can be a key: the rule of Kubernetes for keys of a Secret. */
+/** Returns whether a string is a valid key, by the rule for the keys of a Kubernetes Secret. */
 export function isSecretMapKey(text: string): boolean {
   return keyPattern.test(text);
 }
 
-/** Writes the object, keys in order. @throws RangeError for keys that are none, 'too_large' */
+/**
+ * Encodes a secret map with its keys sorted.
+ * @throws RangeError if a key is invalid or the number of keys is out of range, or 'too_large'.
+ */
 export function encodeSecretMap(entries: ReadonlyMap<string, SecretBytes | Uint8Array>): SecretBytes {
   const names = [...entries.keys()].toSorted((a, b) => (a < b ? -1 : 1));
   if (names.length === 0 || names.length > limits.keysPerSecret || !names.every(isSecretMapKey)) {
     throw new RangeError(
-      `Cannot write a secret: it has 1 to ${limits.keysPerSecret} keys of letters, digits, -, _ and .`,
+      `Cannot write a secret: it must have 1 to ${limits.keysPerSecret} keys, named with letters, digits, -, _ and .`,
     );
   }
   const values = names.map((name) => exposed(entries.get(name)!));
@@ -57,7 +64,10 @@ function createTooLargeError(values: readonly Uint8Array[], length: number, maxL
   return new ProblemError('too_large', { reason: 'TooLarge', detail });
 }
 
-/** Reads the object; the values are the caller's to dispose of. @throws 'bad_encoding' */
+/**
+ * Decodes a secret map. The caller must dispose of the values.
+ * @throws 'bad_encoding'
+ */
 export function decodeSecretMap(bytes: Uint8Array): ReadonlyMap<string, SecretBytes> {
   const result = new Map<string, SecretBytes>();
   try {
@@ -67,14 +77,14 @@ export function decodeSecretMap(bytes: Uint8Array): ReadonlyMap<string, SecretBy
       expectByte(bytes, at++, result.size === 0 ? open : comma);
       const nameEnd = stringEnd(bytes, at);
       const name = Buffer.from(bytes.subarray(at + 1, nameEnd)).toString('latin1');
-      if (!isSecretMapKey(name) || name <= previous || result.size >= limits.keysPerSecret) throw refuse();
+      if (!isSecretMapKey(name) || name <= previous || result.size >= limits.keysPerSecret) throw createEncodingError();
       previous = name;
       expectByte(bytes, nameEnd + 1, colon);
       const valueEnd = stringEnd(bytes, nameEnd + 2);
       result.set(name, decodeValue(bytes.subarray(nameEnd + 3, valueEnd)));
       at = valueEnd + 1;
     } while (bytes[at] !== close);
-    if (at !== bytes.length - 1) throw refuse();
+    if (at !== bytes.length - 1) throw createEncodingError();
     return result;
   } catch (error) {
     for (const value of result.values()) value[Symbol.dispose]();
@@ -82,7 +92,10 @@ export function decodeSecretMap(bytes: Uint8Array): ReadonlyMap<string, SecretBy
   }
 }
 
-/** Base64 of a secret as the octets of its text, which are the caller's to erase. @source RFC 4648 §4 */
+/**
+ * Encodes a secret as base64 and returns the ASCII bytes, which the caller must erase.
+ * @source RFC 4648 §4
+ */
 export function base64Octets(bytes: Uint8Array): Uint8Array {
   const out = new Uint8Array(Math.ceil(bytes.length / 3) * 4).fill(equals);
   encodeInto(bytes, out, 0, base64);
@@ -109,16 +122,16 @@ function encodeInto(bytes: Uint8Array, out: Uint8Array, start: number, character
   return at;
 }
 
-/** Canonical only: no stray bits, no length that no bytes have. */
+/** Decodes canonical base64url. It rejects impossible lengths and non-zero trailing bits. */
 function decodeValue(text: Uint8Array): SecretBytes {
-  if (text.length % 4 === 1) throw refuse();
+  if (text.length % 4 === 1) throw createEncodingError();
   const out = new Uint8Array(Math.floor((text.length * 3) / 4));
   let at = 0;
   let bits = 0;
   let held = 0;
   for (const character of text) {
     const value = valueOf[character]!;
-    if (value > 0x3f) throw refuse();
+    if (value > 0x3f) throw createEncodingError();
     held = ((held << 6) | value) & 0xffff;
     bits += 6;
     if (bits >= 8) {
@@ -126,25 +139,25 @@ function decodeValue(text: Uint8Array): SecretBytes {
       out[at++] = (held >> bits) & 0xff;
     }
   }
-  if ((held & ((1 << bits) - 1)) !== 0) throw refuse();
+  if ((held & ((1 << bits) - 1)) !== 0) throw createEncodingError();
   return SecretBytes.take(out);
 }
 
-/** Where the string ends that begins with a quote at `start`; neither keys nor values need escapes. */
+/** Returns the index of the quote that closes the string at `start`. Keys and values never contain escapes. */
 function stringEnd(bytes: Uint8Array, start: number): number {
   expectByte(bytes, start, quote);
   const end = bytes.indexOf(quote, start + 1);
-  if (end < 0) throw refuse();
+  if (end < 0) throw createEncodingError();
   return end;
 }
 
 function expectByte(bytes: Uint8Array, at: number, wanted: number): void {
-  if (bytes[at] !== wanted) throw refuse();
+  if (bytes[at] !== wanted) throw createEncodingError();
 }
 
-function refuse(): ProblemError {
+function createEncodingError(): ProblemError {
   return new ProblemError('bad_encoding', {
     reason: 'secret_map',
-    detail: 'The content is not an object from key to base64url value in canonical form',
+    detail: 'The content is not a canonical JSON object that maps keys to base64url values',
   });
 }

@@ -7,7 +7,7 @@ const valid = { commonName: 'alice', notBeforeSeconds: 1_790_000_000, notAfterSe
 const kinds: readonly SigningKeyKind[] = ['P-256', 'P-384', 'Ed25519', 'RSA'];
 
 describe('createSelfSignedCertificate()', () => {
-  test.each(kinds)('writes what OpenSSL reads and verifies, for %s', (kind) => {
+  test.each(kinds)('creates a certificate that OpenSSL parses and verifies for %s', (kind) => {
     const key = generateSigningKey(kind);
     const certificate = new X509Certificate(createSelfSignedCertificate({ ...valid, key }));
 
@@ -23,7 +23,7 @@ describe('createSelfSignedCertificate()', () => {
     expect(certificate.subjectAltName).toBeUndefined();
   });
 
-  test('names hosts, and writes a date after 2049', () => {
+  test('encodes host names, IP addresses and a date after 2049', () => {
     const certificate = new X509Certificate(
       createSelfSignedCertificate({
         ...valid,
@@ -53,9 +53,9 @@ describe('createSelfSignedCertificate()', () => {
   test.each([
     { name: 'no name', change: { commonName: '' } },
     { name: 'a name of 65 characters', change: { commonName: 'a'.repeat(65) } },
-    { name: 'an end before its begin', change: { notAfterSeconds: valid.notBeforeSeconds } },
+    { name: 'an empty validity period', change: { notAfterSeconds: valid.notBeforeSeconds } },
     { name: 'an IPv6 address of nine groups', change: { hosts: ['1:2:3:4:5:6:7:8:9'] } },
-  ])('refuses $name', ({ change }) => {
+  ])('rejects $name', ({ change }) => {
     expect(() => createSelfSignedCertificate({ ...valid, key: generateSigningKey(), ...change })).toThrow(RangeError);
   });
 });

@@ -1,5 +1,6 @@
 /**
- * Writes self-signed X.509 certificates: what TLS and `curl --cert` need around a key that already speaks for itself. Names and dates in one prove nothing.
+ * Creates self-signed X.509 certificates, because TLS and `curl --cert` need a certificate even when only the key
+ * matters. Their names and dates prove nothing.
  * @module
  */
 import { randomBytes, sign } from 'node:crypto';
@@ -7,7 +8,10 @@ import { derTags } from './der.ts';
 import { signBytes } from './jws.ts';
 import { publicKeyObjectOf, type SigningKey, type SigningKeyKind } from './keys.ts';
 
-/** Object identifiers, content bytes. @source RFC 5280, RFC 5758, RFC 8410 */
+/**
+ * The content bytes of the object identifiers, in hexadecimal.
+ * @source RFC 5280, RFC 5758, RFC 8410
+ */
 const identifiers = {
   commonName: '550403',
   basicConstraints: '551d13',
@@ -18,7 +22,10 @@ const identifiers = {
   serverAuthentication: '2b06010505070301',
 } as const;
 
-/** How a key of each kind signs a certificate. RSA signs PKCS #1 v1.5 here, which every TLS library reads; on a device PSS. */
+/**
+ * The certificate signature algorithm for each key type. RSA uses PKCS #1 v1.5, which every TLS library supports,
+ * except that a key on a device uses PSS.
+ */
 const signatures: Readonly<
   Record<
     SigningKeyKind,
@@ -32,7 +39,10 @@ const signatures: Readonly<
 };
 
 const asn1Null = Buffer.from('0500', 'hex');
-/** RSASSA-PSS with SHA-256 for both hashes and a salt of 32 octets. @source RFC 4055 §3.1 */
+/**
+ * The AlgorithmIdentifier for RSASSA-PSS with SHA-256 for both hashes and a 32-byte salt.
+ * @source RFC 4055 §3.1
+ */
 const pssWithSha256 = Buffer.from(
   '304106092a864886f70d01010a3034a00f300d06096086480165030402010500a11c301a06092a864886f70d010108300d06096086480165030402010500a203020120',
   'hex',
@@ -40,27 +50,33 @@ const pssWithSha256 = Buffer.from(
 
 export interface SelfSignedCertificateOptions {
   readonly key: SigningKey;
-  /** Shown to people, 1 to 64 characters; never a right. */
+  /** A display name of 1 to 64 characters. It never grants any permission. */
   readonly commonName: string;
   readonly notBeforeSeconds: number;
   readonly notAfterSeconds: number;
-  /** DNS names and IP addresses of a server. Default none: a client's certificate needs no name. */
+  /** The DNS names and IP addresses of a server. A client certificate needs none. */
   readonly hosts?: readonly string[];
 }
 
-/** A self-signed certificate for a key, both for TLS clients and servers. @returns DER. @throws RangeError */
-export function createSelfSignedCertificate(o: SelfSignedCertificateOptions): Uint8Array {
-  if (o.commonName.length < 1 || o.commonName.length > 64) throw new RangeError('A common name has 1 to 64 characters');
-  if (o.notAfterSeconds <= o.notBeforeSeconds) throw new RangeError('A certificate ends after it begins');
-  const algorithm = signatures[o.key.kind as SigningKeyKind];
+/**
+ * Creates a self-signed certificate that is valid for both TLS clients and servers.
+ * @returns The certificate as DER.
+ * @throws RangeError if the common name, the validity period or an IPv6 address is invalid.
+ */
+export function createSelfSignedCertificate(options: SelfSignedCertificateOptions): Uint8Array {
+  if (options.commonName.length < 1 || options.commonName.length > 64)
+    throw new RangeError('A common name must have 1 to 64 characters');
+  if (options.notAfterSeconds <= options.notBeforeSeconds)
+    throw new RangeError('A certificate must expire after its start time');
+  const algorithm = signatures[options.key.kind as SigningKeyKind];
   const algorithmIdentifier =
-    o.key.device !== undefined && o.key.kind === 'RSA'
+    options.key.device !== undefined && options.key.kind === 'RSA'
       ? pssWithSha256
       : sequence(objectIdentifier(algorithm.identifier), ...(algorithm.hasNull ? [asn1Null] : []));
   const name = sequence(
     der(
       derTags.set,
-      sequence(objectIdentifier(identifiers.commonName), der(derTags.utf8String, Buffer.from(o.commonName))),
+      sequence(objectIdentifier(identifiers.commonName), der(derTags.utf8String, Buffer.from(options.commonName))),
     ),
   );
   const toBeSigned = sequence(
@@ -68,19 +84,19 @@ export function createSelfSignedCertificate(o: SelfSignedCertificateOptions): Ui
     integer(serialNumber()),
     algorithmIdentifier,
     name,
-    sequence(time(o.notBeforeSeconds), time(o.notAfterSeconds)),
+    sequence(time(options.notBeforeSeconds), time(options.notAfterSeconds)),
     name,
-    publicKeyObjectOf(o.key).export({ format: 'der', type: 'spki' }),
-    der(derTags.extensions, sequence(...extensions(o.hosts ?? []))),
+    publicKeyObjectOf(options.key).export({ format: 'der', type: 'spki' }),
+    der(derTags.extensions, sequence(...extensions(options.hosts ?? []))),
   );
   const signature =
-    o.key.device === undefined
-      ? sign(algorithm.digest, toBeSigned, o.key.keyObject)
-      : signatureOfDevice(o.key, toBeSigned);
+    options.key.device === undefined
+      ? sign(algorithm.digest, toBeSigned, options.key.keyObject)
+      : signOnDevice(options.key, toBeSigned);
   return sequence(toBeSigned, algorithmIdentifier, bitString(signature));
 }
 
-/** DER as PEM, lines of 64 characters. */
+/** Converts a DER certificate to PEM. */
 export function certificatePem(certificate: Uint8Array): string {
   const lines =
     Buffer.from(certificate)
@@ -93,7 +109,7 @@ function extensions(hosts: readonly string[]): readonly Buffer[] {
   return [
     // Not a CA: an empty sequence is `cA = false` in DER.
     extension(identifiers.basicConstraints, true, sequence()),
-    // digitalSignature, the first of nine bits.
+    // Only digitalSignature, the first of the nine key usage bits, is set.
     extension(identifiers.keyUsage, true, der(derTags.bitString, Buffer.from([7, 0x80]))),
     extension(
       identifiers.extendedKeyUsage,
@@ -114,13 +130,16 @@ function extension(identifier: string, isCritical: boolean, value: Buffer): Buff
   );
 }
 
-/** dNSName [2] or iPAddress [7]. */
+/** Encodes a host as a GeneralName: dNSName [2] or iPAddress [7]. */
 function generalName(host: string): Buffer {
   const address = addressBytes(host);
   return address === undefined ? der(0x82, Buffer.from(host, 'ascii')) : der(0x87, address);
 }
 
-/** Bytes of an IPv4 or IPv6 address; undefined for a DNS name. IPv6 with at most one `::`, without an IPv4 tail. */
+/**
+ * Parses an IPv4 or IPv6 address, and returns undefined for a DNS name. IPv6 with an embedded IPv4 address is not
+ * supported.
+ */
 function addressBytes(host: string): Buffer | undefined {
   if (/^\d{1,3}(?:\.\d{1,3}){3}$/.test(host)) return Buffer.from(host.split('.').map(Number));
   if (!host.includes(':')) return undefined;
@@ -130,33 +149,42 @@ function addressBytes(host: string): Buffer | undefined {
   const back = groups(tail ?? '');
   const zeros = tail === undefined ? 0 : 8 - front.length - back.length;
   const all = [...front, ...Array.from({ length: Math.max(0, zeros) }, () => '0'), ...back];
-  if (all.length !== 8) throw new RangeError('An IPv6 address has eight groups');
+  if (all.length !== 8) throw new RangeError('An IPv6 address must have eight groups');
   return Buffer.from(all.map((group) => group.padStart(4, '0')).join(''), 'hex');
 }
 
-/** A device makes only the signatures of the protocol: RSASSA-PSS as it is, ECDSA as the SEQUENCE that X.509 wants. @source RFC 3279 §2.2.3 */
-function signatureOfDevice(key: SigningKey, toBeSigned: Uint8Array): Buffer {
+/**
+ * Signs a certificate on a device, which produces only JWS signatures. An RSASSA-PSS signature is used as it is, and an
+ * ECDSA signature is converted to the SEQUENCE that X.509 requires.
+ * @source RFC 3279 §2.2.3
+ */
+function signOnDevice(key: SigningKey, toBeSigned: Uint8Array): Buffer {
   const signature = signBytes(toBeSigned, key);
   if (key.kind === 'RSA') return signature;
   const half = signature.length / 2;
   return sequence(integer(positive(signature.subarray(0, half))), integer(positive(signature.subarray(half))));
 }
 
-/** An unsigned number in the fewest octets that DER's signed INTEGER allows. */
+/** Encodes an unsigned number in the fewest bytes that a signed DER INTEGER allows. */
 function positive(bytes: Buffer): Buffer {
   const start = bytes.findIndex((byte) => byte !== 0);
   const digits = bytes.subarray(start);
   return digits[0]! >= 0x80 ? Buffer.concat([Buffer.from([0]), digits]) : digits;
 }
 
-/** 16 random bytes; the first is 0x40 to 0x7f, so that the number is positive and has no leading zero. */
+/**
+ * Returns a random 16-byte serial number. Its first byte is 0x40 to 0x7f, so it is positive and has no leading zero.
+ */
 function serialNumber(): Buffer {
   const serial = randomBytes(16);
   serial[0] = 0x40 | (serial[0]! & 0x3f);
   return serial;
 }
 
-/** UTCTime until 2049, GeneralizedTime from 2050. @source RFC 5280 §4.1.2.5 */
+/**
+ * Encodes a time as UTCTime until 2049, and as GeneralizedTime from 2050.
+ * @source RFC 5280 §4.1.2.5
+ */
 function time(seconds: number): Buffer {
   const digits = `${new Date(seconds * 1000).toISOString().replaceAll(/\D/g, '').slice(0, 14)}Z`;
   return Number(digits.slice(0, 4)) < 2050
@@ -180,7 +208,10 @@ function objectIdentifier(content: string): Buffer {
   return der(derTags.objectIdentifier, Buffer.from(content, 'hex'));
 }
 
-/** Tag, length in the shortest form, content. @source X.690 §8.1.3 */
+/**
+ * Encodes one DER element with the shortest form of its length.
+ * @source X.690 §8.1.3
+ */
 function der(identifier: number, content: Uint8Array): Buffer {
   const { length } = content;
   const header =

@@ -1,4 +1,7 @@
-/** Shares of the master key: split, committed, carried, combined. @module */
+/**
+ * Tests splitting, committing to, encrypting and combining shares of the master key.
+ * @module
+ */
 import { describe, expect, test } from '@jest/globals';
 import { labels, typ } from '@letterlock/protocol';
 import { hash43, sha256 } from './bytes.ts';
@@ -39,7 +42,7 @@ describe('splitMasterKey(), combineShares()', () => {
     { k: 2, n: 4 },
     { k: 3, n: 5 },
     { k: 5, n: 6 },
-  ])('any $k of $n give the key', async ({ k, n }) => {
+  ])('recover the key from any $k of $n shares', async ({ k, n }) => {
     const shares = await splitMasterKey(masterKey, k, n);
     expect(shares).toHaveLength(n);
     expect(new Set(shares.map(({ x }) => x)).size).toBe(n);
@@ -55,17 +58,17 @@ describe('splitMasterKey(), combineShares()', () => {
     }
   });
 
-  test('sixteen holders with the highest threshold', async () => {
+  test('support the maximum of 16 of 16 shares', async () => {
     const shares = await splitMasterKey(masterKey, 16, 16);
     expect((await combineShares(16, shares.toReversed())).equals(masterKey)).toBe(true);
   });
 
-  test('k − 1 shares give another key, silently: commitments and the keyring catch it', async () => {
+  test('silently return a wrong key for k − 1 shares, which commitments and the keyring must catch', async () => {
     const shares = await splitMasterKey(masterKey, 3, 5);
     expect((await combineShares(2, shares.slice(0, 2))).equals(masterKey)).toBe(false);
   });
 
-  test('copies are copies: erasing the master key leaves them', async () => {
+  test('return shares that outlive the disposal of the master key', async () => {
     const own = SecretBytes.copy(masterKey.expose());
     const [one, three] = [await splitMasterKey(own, 1, 2), await splitMasterKey(own, 2, 3)];
     own[Symbol.dispose]();
@@ -84,16 +87,16 @@ describe('splitMasterKey(), combineShares()', () => {
     await expect(splitMasterKey(masterKey, k, n)).rejects.toThrow('need 1 ≤ k ≤ n ≤ 16');
   });
 
-  test('cannot split anything but 32 bytes', async () => {
+  test('reject a master key that is not 32 bytes', async () => {
     await expect(splitMasterKey(SecretBytes.random(31), 2, 3)).rejects.toThrow('not 32 bytes');
   });
 
   const x1 = SecretBytes.take(Uint8Array.from({ length: 33 }, (_, index) => (index === 32 ? 1 : 9)));
   const x2 = SecretBytes.take(Uint8Array.from({ length: 33 }, (_, index) => (index === 32 ? 2 : 8)));
   test.each([
-    { name: 'too few', k: 2, shares: [{ x: 1, share: x1 }], reason: 'share_count' },
+    { name: 'too few shares', k: 2, shares: [{ x: 1, share: x1 }], reason: 'share_count' },
     {
-      name: 'one twice',
+      name: 'a duplicate share',
       k: 2,
       shares: [
         { x: 1, share: x1 },
@@ -101,9 +104,9 @@ describe('splitMasterKey(), combineShares()', () => {
       ],
       reason: 'share_count',
     },
-    { name: 'none', k: 1, shares: [], reason: 'share_count' },
+    { name: 'an empty list of shares', k: 1, shares: [], reason: 'share_count' },
     {
-      name: 'another x than inside',
+      name: 'an x that differs from the one in the share',
       k: 2,
       shares: [
         { x: 1, share: x1 },
@@ -136,7 +139,7 @@ describe('splitMasterKey(), combineShares()', () => {
       shares: [{ x: 1, share: x1 }],
       reason: 'share_malformed',
     },
-  ])('refuses $name', async ({ k, shares, reason }) => {
+  ])('rejects $name', async ({ k, shares, reason }) => {
     await expect(refusalOf(() => combineShares(k, shares))).resolves.toMatchObject({ code: 'conflict', reason });
   });
 });
@@ -166,7 +169,7 @@ describe('commitments', () => {
     expect(other).not.toBe(commitment);
   });
 
-  test('acknowledgements are derived keys, and the server keeps only their hash', () => {
+  test('acknowledgements are derived from the share and instance, and are stored as a hash', () => {
     const acknowledgement = shareAcknowledgement(share, inst);
     const expected = deriveKey(share, Buffer.from(inst, 'base64url'), labels.acknowledgement).expose();
     expect(acknowledgement).toBe(Buffer.from(expected).toString('base64url'));
@@ -192,7 +195,7 @@ describe('openShare()', () => {
     plaintext: share.expose(),
   });
 
-  test.each(['P-256', 'RSA'] as const)('gives back a share sealed to a %s key', async (kind) => {
+  test.each(['P-256', 'RSA'] as const)('returns a share sealed to a %s key', async (kind) => {
     const admin = generateOpeningKey(kind);
     const jwe = await sealShare({ to: publicOfOpening(admin), inst, gen: 2, x: 7, share });
     const opened = await openShare(jwe, admin, expected);
@@ -214,7 +217,7 @@ describe('openShare()', () => {
     { name: 'another number', jwe: withHeader(sealed, { x: 8 }), code: 'bad_envelope', uses: 1 },
     { name: 'a flipped bit', jwe: withFlippedBit(sealed, 3, 7), code: 'bad_envelope', uses: 1 },
     { name: 'another admin’s share', jwe: withHeader(sealed, { kid: hash43('x') }), code: 'bad_envelope', uses: 0 },
-  ])('refuses $name', async ({ jwe, code, uses }) => {
+  ])('rejects $name', async ({ jwe, code, uses }) => {
     let touches = 0;
     const watched = new Proxy(key, {
       get(target, name) {
@@ -239,7 +242,7 @@ describe('openUnsealShare()', () => {
   };
   const jwe = sealUnsealShare({ to: publicOfOpening(benc), ...context, share });
 
-  test('gives back the share; the kid is the admin’s, the one exception', async () => {
+  test("returns the share, whose kid is the admin's ID", async () => {
     const opened = await openUnsealShare(await jwe, benc, context);
     expect(opened.equals(share)).toBe(true);
     expect(headerOf(await jwe)['kid']).toBe(context.adminId);
@@ -250,8 +253,8 @@ describe('openUnsealShare()', () => {
     { name: 'another boot', change: { boot: hash43('other') } },
     { name: 'another instance', change: { inst: otherInst } },
     { name: 'another generation', change: { gen: 2 } },
-    { name: 'a share for unsealing where one for rekey is due', change: { purpose: `rekey:${hash43('x')}` } },
-  ])('refuses $name before the key is used', async ({ change }) => {
+    { name: 'an unseal share when a rekey share is expected', change: { purpose: `rekey:${hash43('x')}` } },
+  ])('rejects $name before the key is used', async ({ change }) => {
     const untouchable = new Proxy(benc, {
       get(target, name) {
         if (name === 'keyObject') throw new Error('The key was used');
@@ -263,13 +266,13 @@ describe('openUnsealShare()', () => {
     await expect(refusalOf(call)).resolves.toMatchObject({ code: 'conflict', reason: 'share_context' });
   });
 
-  test('refuses a share whose header was rewritten to what is expected', async () => {
+  test('rejects a share whose header was rewritten to match', async () => {
     const rewritten = withHeader(await jwe, { purpose: `rekey:${hash43('x')}` });
     const call = () => openUnsealShare(rewritten, benc, { ...context, purpose: `rekey:${hash43('x')}` });
     await expect(refusalOf(call)).resolves.toMatchObject({ code: 'bad_envelope', reason: 'slot_open' });
   });
 
-  test('refuses a share for another boot key', async () => {
+  test('rejects a share for another boot key', async () => {
     const sealed = await jwe;
     const call = () => openUnsealShare(sealed, generateOpeningKey(), context);
     await expect(refusalOf(call)).resolves.toMatchObject({ code: 'bad_envelope' });

@@ -1,6 +1,6 @@
 /**
- * Shares of the master key (docs/protocol.md#8-seal-and-unseal): splitting, commitments, and their way to admins and back to a
- * booting server. The caller checks every share's commitment before shares are combined.
+ * Splits the master key into shares, and encrypts them for admins and for a starting server
+ * (docs/protocol.md#8-seal-and-unseal). Callers must check every share's commitment before combining shares.
  * @module
  */
 import { combine, split } from 'shamir-secret-sharing';
@@ -23,20 +23,27 @@ import { SecretBytes } from './secret-bytes.ts';
 import { openJwe, sealJwe, slotCharacters } from './slot.ts';
 
 const masterKeyBytes = 32;
-const mostShares = 16;
+const maxShares = 16;
 
-/** One holder's part. `share` is 32 bytes (any: the key itself) or 33 (shamir: the last byte is `x`). */
+/**
+ * One admin's share. With a threshold of 1, `share` is the 32-byte master key itself. Otherwise it is a 33-byte Shamir
+ * share whose last byte is `x`.
+ */
 export interface Share {
   readonly x: number;
   readonly share: SecretBytes;
 }
 
-/** Splits a 32-byte master key: plain copies for k = 1, GF(2^8) Shamir for 2 ≤ k ≤ n ≤ 16. @throws RangeError */
+/**
+ * Splits a 32-byte master key into `n` shares, of which any `k` recover it. For k = 1 the shares are copies, and
+ * otherwise they use Shamir's scheme over GF(2^8).
+ * @throws RangeError unless 1 ≤ k ≤ n ≤ 16 and the key has 32 bytes.
+ */
 export async function splitMasterKey(masterKey: SecretBytes, k: number, n: number): Promise<readonly Share[]> {
-  const isRight = Number.isInteger(k) && Number.isInteger(n) && k >= 1 && k <= n && n <= mostShares;
-  if (!isRight) throw new RangeError(`Cannot split: got ${k} of ${n}, need 1 ≤ k ≤ n ≤ ${mostShares}`);
+  const isValid = Number.isInteger(k) && Number.isInteger(n) && k >= 1 && k <= n && n <= maxShares;
+  if (!isValid) throw new RangeError(`Cannot split: got ${k} of ${n}, need 1 ≤ k ≤ n ≤ ${maxShares}`);
   if (masterKey.lengthBytes !== masterKeyBytes) throw new RangeError('Cannot split: the master key is not 32 bytes');
-  // The library refuses k = 1.
+  // The Shamir library does not support a threshold of 1.
   if (k === 1) {
     return Array.from({ length: n }, (_, index) => ({ x: index + 1, share: SecretBytes.copy(masterKey.expose()) }));
   }
@@ -47,16 +54,17 @@ export async function splitMasterKey(masterKey: SecretBytes, k: number, n: numbe
 }
 
 /**
- * Combines shares whose commitments were checked: wrong or too few give a wrong key silently, with this library as with any.
- * @throws 'conflict' if a share has the wrong shape or there are fewer than k different ones.
+ * Recovers the master key from shares. Check their commitments first: with Shamir's scheme, wrong or too few shares
+ * silently produce a wrong key.
+ * @throws 'conflict' if a share is malformed or duplicated, or if there are fewer than `k`.
  */
 export async function combineShares(k: number, shares: readonly Share[]): Promise<SecretBytes> {
   const shareBytes = k === 1 ? masterKeyBytes : masterKeyBytes + 1;
-  const isRight = shares.every(
+  const isValid = shares.every(
     ({ x, share }) =>
       x >= 1 && x <= 255 && share.lengthBytes === shareBytes && (k === 1 || share.expose().at(-1) === x),
   );
-  if (!isRight) throw new ProblemError('conflict', { reason: 'share_malformed' });
+  if (!isValid) throw new ProblemError('conflict', { reason: 'share_malformed' });
   if (shares.length < k || new Set(shares.map(({ x }) => x)).size !== shares.length) {
     throw new ProblemError('conflict', { reason: 'share_count' });
   }
@@ -67,7 +75,10 @@ export async function combineShares(k: number, shares: readonly Share[]): Promis
   return masterKey;
 }
 
-/** `c`: identifies a share before it is combined and reveals nothing, 43 characters. @source docs/protocol.md#8-seal-and-unseal */
+/**
+ * Computes a share's commitment (`c`), which identifies the share without revealing it. It has 43 base64url characters.
+ * @source docs/protocol.md#8-seal-and-unseal
+ */
 export function shareCommitment(inst: string, gen: number, share: SecretBytes): string {
   const generation = Buffer.alloc(4);
   generation.writeUInt32BE(gen);
@@ -78,32 +89,40 @@ export function shareCommitment(inst: string, gen: number, share: SecretBytes): 
   return commitment;
 }
 
-/** What an admin sends to prove that its share decrypts: KDF(share, inst, "ack"), 43 characters. @source docs/protocol.md#8-seal-and-unseal */
+/**
+ * Computes the value that an admin sends to prove that they can decrypt their share: KDF(share, inst, "ack"), as 43
+ * base64url characters.
+ * @source docs/protocol.md#8-seal-and-unseal
+ */
 export function shareAcknowledgement(share: SecretBytes, inst: string): string {
   using acknowledgement = deriveKey(share, decodeBase64url(inst), labels.acknowledgement);
   return encodeBase64url(acknowledgement.expose());
 }
 
-/** `a` of the seal configuration: SHA-256 of the acknowledgement's bytes. @throws 'bad_encoding' */
+/**
+ * Hashes an acknowledgement for the seal configuration's `a` field.
+ * @throws 'bad_encoding'
+ */
 export function acknowledgementHash(acknowledgement: string): string {
   return hash43(decodeBase64url(acknowledgement));
 }
 
-/** Seals one share to its admin. */
-export function sealShare(o: {
+/** Encrypts one share to its admin. */
+export function sealShare(options: {
   readonly to: SealingKey;
   readonly inst: string;
   readonly gen: number;
   readonly x: number;
   readonly share: SecretBytes;
 }): Promise<string> {
-  const header = { inst: o.inst, gen: o.gen, x: o.x };
-  return sealJwe({ typ: typ.share, to: o.to, header, plaintext: o.share.expose() });
+  const header = { inst: options.inst, gen: options.gen, x: options.x };
+  return sealJwe({ typ: typ.share, to: options.to, header, plaintext: options.share.expose() });
 }
 
 /**
- * Opens the admin's own share; `typ`, `inst` and `gen` are compared before the key is used.
- * @throws 'bad_encoding' for its form or `typ`, 'conflict' for another instance or generation, 'bad_envelope' if it does not open.
+ * Decrypts an admin's own share. It checks `typ`, `inst` and `gen` before using the key.
+ * @throws 'bad_encoding' if the JWE is malformed or has the wrong `typ`, 'conflict' for a different instance or
+ * generation, or 'bad_envelope' if decryption fails.
  */
 export async function openShare(
   jwe: string,
@@ -121,19 +140,31 @@ interface UnsealContext {
   readonly boot: string;
   readonly inst: string;
   readonly gen: number;
-  /** `unseal` or `rekey:<hash>`: a share for one is never a share for the other. */
+  /** Either `unseal` or `rekey:<hash>`, so that a share sent for one purpose cannot be used for the other. */
   readonly purpose: string;
 }
 
-/** Seals a share to a booting server's `benc`; the header's `kid` is the admin's id (the one exception of docs/protocol.md#21-algorithms). */
+/**
+ * Encrypts a share to a starting server's boot encryption key. Unlike in any other JWE, the header's `kid` is the
+ * admin's ID and not the recipient's (docs/protocol.md#21-algorithms).
+ */
 export function sealUnsealShare(
-  o: UnsealContext & { readonly to: SealingKey; readonly share: SecretBytes },
+  options: UnsealContext & { readonly to: SealingKey; readonly share: SecretBytes },
 ): Promise<string> {
-  const header = { boot: o.boot, inst: o.inst, gen: o.gen, purpose: o.purpose };
-  return sealJwe({ typ: typ.unsealShare, to: o.to, kid: o.adminId, header, plaintext: o.share.expose() });
+  const header = { boot: options.boot, inst: options.inst, gen: options.gen, purpose: options.purpose };
+  return sealJwe({
+    typ: typ.unsealShare,
+    to: options.to,
+    kid: options.adminId,
+    header,
+    plaintext: options.share.expose(),
+  });
 }
 
-/** Opens a share with `benc`; every expected member is compared before the key is used. @throws as openShare */
+/**
+ * Decrypts a share with the boot encryption key. It checks every expected header member before using the key.
+ * @throws The same errors as `openShare`.
+ */
 export async function openUnsealShare(jwe: string, key: OpeningKey, expected: UnsealContext): Promise<SecretBytes> {
   const { header } = parseJwe(jwe, typ.unsealShare, slotCharacters);
   const { adminId, boot, inst, gen, purpose } = expected;
@@ -141,7 +172,11 @@ export async function openUnsealShare(jwe: string, key: OpeningKey, expected: Un
   return (await openJwe(jwe, { typ: typ.unsealShare, key, kid: adminId })).plaintext;
 }
 
-/** `boot`: names this start of a server by both of its keys, 43 characters. @source docs/protocol.md#8-seal-and-unseal */
+/**
+ * Computes the boot fingerprint, which identifies one start of a server by its TLS key and its encryption key. It has
+ * 43 base64url characters.
+ * @source docs/protocol.md#8-seal-and-unseal
+ */
 export function bootFingerprint(btlsThumbprint: string, bencThumbprint: string): string {
   return hash43(canonicalize({ enc: bencThumbprint, tls: btlsThumbprint }));
 }

@@ -1,4 +1,7 @@
-/** Wycheproof: every signature that a key of ours could verify, through our key import. @module */
+/**
+ * Runs the Wycheproof signature vectors through our key import and verification.
+ * @module
+ */
 import { createPublicKey } from 'node:crypto';
 import { verifyBytes } from './jws.ts';
 import { importVerifyingKey, verifyingKeyOf, type VerifyingKey } from './keys.ts';
@@ -6,7 +9,7 @@ import { publicMembersOf } from './testing/jwk.ts';
 import { bytesOf, runWycheproof, type WycheproofGroup, type WycheproofTest } from './testing/wycheproof.ts';
 
 const keys = new Map<unknown, VerifyingKey>();
-/** The group's key as SPKI, and as JWK where there is one: both must be the same identity. */
+/** Imports a group's key from SPKI, and checks that its JWK, if there is one, has the same thumbprint. */
 function keyOf(group: WycheproofGroup): VerifyingKey {
   const der = group['publicKeyDer'];
   const known = keys.get(der);
@@ -45,10 +48,10 @@ const ecdsa = {
 };
 runWycheproof({ ...ecdsa, file: 'ecdsa_secp256r1_sha256_p1363_test' });
 runWycheproof({ ...ecdsa, file: 'ecdsa_secp384r1_sha384_p1363_test' });
-// ES256 is P-256 with SHA-256 and ES384 is P-384 with SHA-384: another hash is another algorithm.
+// We use P-256 only with SHA-256 and P-384 only with SHA-384, so other hashes must be rejected.
 runWycheproof({ ...ecdsa, file: 'ecdsa_secp256r1_sha512_p1363_test', takes: nothing });
 runWycheproof({ ...ecdsa, file: 'ecdsa_secp384r1_sha512_p1363_test', takes: nothing });
-// Another curve is no key of ours.
+// The key policy rejects other curves.
 runWycheproof({ ...ecdsa, file: 'ecdsa_secp521r1_sha512_p1363_test', takes: nothing });
 runWycheproof({ ...ecdsa, file: 'ecdsa_secp256k1_sha256_p1363_test', takes: nothing });
 
@@ -83,7 +86,7 @@ const pss = {
     'WrongPrimitive',
   ],
   accepts,
-  /** PS256: SHA-256 twice, salt 32, on a key within the policy. */
+  /** We accept only PS256: SHA-256 for both hashes, a 32-byte salt, and a key within the policy. */
   takes: (_: WycheproofTest, group: WycheproofGroup): boolean =>
     group['sha'] === 'SHA-256' &&
     group['mgfSha'] === 'SHA-256' &&
@@ -94,9 +97,9 @@ const pss = {
 runWycheproof({ ...pss, file: 'rsa_pss_2048_sha256_mgf1_32_test' });
 runWycheproof({ ...pss, file: 'rsa_pss_3072_sha256_mgf1_32_test' });
 runWycheproof({ ...pss, file: 'rsa_pss_4096_sha256_mgf1_32_test' });
-// Files about another salt or PKCS #1 v1.5 call a correct PS256 signature invalid, so they are not for us.
+// The files for other salt lengths and for PKCS #1 v1.5 mark correct PS256 signatures as invalid, so we skip them.
 runWycheproof({ ...pss, file: 'rsa_pss_misc_test' });
-// Keys with parameters of their own are refused: our one algorithm has its parameters.
+// Keys that carry their own PSS parameters are rejected, because PS256 fixes the parameters.
 runWycheproof({
   ...pss,
   file: 'rsa_pss_2048_sha256_mgf1_32_params_test',

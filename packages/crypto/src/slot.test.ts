@@ -1,4 +1,7 @@
-/** JWE to one receiver: what opens, and everything that must not. @module */
+/**
+ * Tests JWE encryption to one recipient, and every kind of JWE that must be rejected.
+ * @module
+ */
 import { createCipheriv, createPublicKey, publicEncrypt, constants, randomBytes, randomFillSync } from 'node:crypto';
 import { describe, expect, test } from '@jest/globals';
 import { CompactEncrypt } from 'jose';
@@ -21,7 +24,7 @@ const slot = sealTo(key);
 const open = (compact: string, opening = key) => openJwe(compact, { typ: typ.slot, key: opening });
 const refused = { code: 'bad_envelope', reason: 'slot_open', message: 'The envelope is not acceptable' };
 
-/** A key that says when its private half is touched. */
+/** Wraps a key to count how often its private key is accessed. */
 function watched(opening: OpeningKey): { readonly key: OpeningKey; readonly touches: () => number } {
   let touches = 0;
   const proxy = new Proxy(opening, {
@@ -33,7 +36,7 @@ function watched(opening: OpeningKey): { readonly key: OpeningKey; readonly touc
   return { key: proxy, touches: () => touches };
 }
 
-/** The refusal of a JWE, which must come before the private key is used. */
+/** Returns the error for a JWE, and checks that it was rejected before the private key was used. */
 async function refusedUnopened(compact: string, opening = key): Promise<unknown> {
   const { key: watchedKey, touches } = watched(opening);
   const refusal = await refusalOf(() => open(compact, watchedKey));
@@ -42,7 +45,7 @@ async function refusedUnopened(compact: string, opening = key): Promise<unknown>
 }
 
 describe('openJwe()', () => {
-  test.each(kinds)('opens with jose what was sealed to a %s key', async (kind) => {
+  test.each(kinds)('decrypts what sealJwe() encrypted to a %s key', async (kind) => {
     const to = receivers[kind];
     const compact = await sealJwe({ typ: typ.slot, to: publicOfOpening(to), header: { eh }, plaintext });
     const opened = await open(compact, to);
@@ -51,7 +54,7 @@ describe('openJwe()', () => {
     expect(compact.length).toBeLessThan(1200);
   });
 
-  test.each(kinds)('opens what jose sealed to a %s key', async (kind) => {
+  test.each(kinds)('decrypts what jose encrypted to a %s key', async (kind) => {
     const to = receivers[kind];
     const header = { alg: to.algorithm, enc: 'A256GCM', typ: typ.slot, kid: to.thumbprint, eh };
     const compact = await new CompactEncrypt(plaintext)
@@ -60,14 +63,14 @@ describe('openJwe()', () => {
     expect((await open(compact, to)).plaintext.lengthBytes).toBe(32);
   });
 
-  test('refuses what is sealed to this key under another kid, unless that kid is expected', async () => {
+  test('rejects a different kid unless the caller expects it', async () => {
     const compact = sealJweNow({ typ: typ.slot, to: publicOfOpening(key), kid: eh, header: { eh }, plaintext });
     await expect(refusedUnopened(compact)).resolves.toMatchObject(refused);
     expect((await openJwe(compact, { typ: typ.slot, key, kid: eh })).header.kid).toBe(eh);
     await expect(refusalOf(() => openJwe(slot, { typ: typ.slot, key, kid: eh }))).resolves.toMatchObject(refused);
   });
 
-  test('two seals of one text have nothing in common but the header members', () => {
+  test('produces different parts each time the same plaintext is encrypted', () => {
     const [first, second] = [sealTo(key), sealTo(key)].map((compact) => compact.split('.'));
     for (const [index, part] of first!.entries()) expect(part).not.toBe(second![index]);
   });
@@ -100,7 +103,7 @@ describe('openJwe()', () => {
     { name: 'six parts', call: () => open(`${slot}.AAAA`) },
     { name: 'the JSON serialisation', call: () => open(JSON.stringify({ protected: slot.split('.')[0] })) },
     { name: 'too many characters', call: () => open(withPart(slot, 3, 'A'.repeat(8192))) },
-  ])('gives the one refusal for $name', async ({ call }) => {
+  ])('throws the same error for $name', async ({ call }) => {
     await expect(refusalOf(call)).resolves.toMatchObject(refused);
   });
 });
@@ -122,11 +125,11 @@ describe('algorithms and header members', () => {
     { name: 'apv', header: { apv: 'AAAA' } },
     { name: 'p2c', header: { p2c: 1 } },
     { name: 'jwk', header: { jwk: headerOf(slot)['epk'] } },
-  ])('refuses $name', async ({ header }) => {
+  ])('rejects $name', async ({ header }) => {
     await expect(refusedUnopened(withHeader(slot, header))).resolves.toMatchObject(refused);
   });
 
-  // These are sealed by a library that knows them, with the right key: only the allow-list refuses them.
+  // jose encrypts these correctly with the right key, so only our allowlist rejects them.
   test.each([
     { name: 'RSA-OAEP with SHA-1', to: receivers.RSA, alg: 'RSA-OAEP', enc: 'A256GCM', extra: {} },
     { name: 'RSA-OAEP-512', to: receivers.RSA, alg: 'RSA-OAEP-512', enc: 'A256GCM', extra: {} },
@@ -134,14 +137,14 @@ describe('algorithms and header members', () => {
     { name: 'A128GCM', to: key, alg: 'ECDH-ES+A256KW', enc: 'A128GCM', extra: {} },
     { name: 'A256CBC-HS512', to: key, alg: 'ECDH-ES+A256KW', enc: 'A256CBC-HS512', extra: {} },
     { name: 'zip', to: key, alg: 'ECDH-ES+A256KW', enc: 'A256GCM', extra: { zip: 'DEF' } },
-  ])('refuses a correct JWE with $name', async ({ to, alg, enc, extra }) => {
+  ])('rejects a correct JWE with $name', async ({ to, alg, enc, extra }) => {
     const compact = await new CompactEncrypt(plaintext)
       .setProtectedHeader({ alg, enc, typ: typ.slot, kid: to.thumbprint, eh, ...extra })
       .encrypt(publicOfOpening(to).keyObject);
     await expect(refusedUnopened(compact, to)).resolves.toMatchObject(refused);
   });
 
-  test('refuses RSA1_5 that would decrypt', async () => {
+  test('rejects RSA1_5 that would decrypt', async () => {
     const contentKey = randomBytes(32);
     const encryptedKey = publicEncrypt(
       { key: publicOfOpening(receivers.RSA).keyObject, padding: constants.RSA_PKCS1_PADDING },
@@ -166,7 +169,7 @@ describe('algorithms and header members', () => {
       epk: undefined,
     });
     let leastMilliseconds = Number.POSITIVE_INFINITY;
-    // The best of several: a busy machine must not fail this, and one derivation would take minutes.
+    // Take the fastest of several rounds to tolerate a busy machine. A real derivation would take minutes.
     for (let round = 0; round < 10; round += 1) {
       const start = performance.now();
       await expect(refusalOf(() => open(compact))).resolves.toMatchObject(refused);
@@ -175,7 +178,7 @@ describe('algorithms and header members', () => {
     expect(leastMilliseconds).toBeLessThan(5);
   });
 
-  test('a member twice is refused', async () => {
+  test('rejects a duplicate header member', async () => {
     const text = JSON.stringify(headerOf(slot));
     const twice = `{"typ":"${typ.share}",${text.slice(1)}`;
     await expect(refusalOf(() => open(withRawHeader(slot, twice)))).resolves.toMatchObject(refused);
@@ -202,16 +205,16 @@ describe('ephemeral keys', () => {
     { name: 'with a private member', epk: { ...epk, d: epk['x'] } },
     { name: 'with a longer coordinate', epk: { ...epk, x: `AA${epk['x']!}` } },
     { name: 'as a string', epk: 'x' },
-  ])('refuses one $name', async ({ epk: changed }) => {
+  ])('rejects an ephemeral key $name', async ({ epk: changed }) => {
     await expect(refusedUnopened(withHeader(slot, { epk: changed }))).resolves.toMatchObject(refused);
   });
 
-  test('refuses X25519 zero, whose shared secret would be zero for everybody', async () => {
+  test('rejects the X25519 zero point, which would make every shared secret zero', async () => {
     const compact = withHeader(sealTo(receivers.X25519), { epk: { kty: 'OKP', crv: 'X25519', x: 'A'.repeat(43) } });
     await expect(refusedUnopened(compact, receivers.X25519)).resolves.toMatchObject(refused);
   });
 
-  test('refuses an ephemeral key in a JWE that has none', async () => {
+  test('rejects an ephemeral key in an RSA JWE', async () => {
     const compact = withHeader(sealTo(receivers.RSA), { epk });
     await expect(refusalOf(() => open(compact, receivers.RSA))).resolves.toMatchObject(refused);
   });
@@ -246,7 +249,7 @@ describe('the typ is checked before the key is used', () => {
     });
 
   test.each(jweTyps.flatMap((given) => jweTyps.map((wanted) => ({ given, wanted }))))(
-    'a $given where a $wanted is expected',
+    'accepts $given as $wanted only if they are the same',
     async ({ given, wanted }) => {
       const { key: watchedKey, touches } = watched(key);
       const call = () => openJwe(sealAs(given), { typ: wanted, key: watchedKey });
@@ -258,7 +261,7 @@ describe('the typ is checked before the key is used', () => {
   );
 });
 
-test('a short tag is refused, by form and by the cipher', async () => {
+test('a truncated tag is rejected by both parseJwe() and openJwe()', async () => {
   const tag = slot.split('.')[4]!;
   const short = encodeBase64url(Buffer.from(tag, 'base64url').subarray(0, 4));
   expect(() => parseJwe(withPart(slot, 4, short), typ.slot, 8192)).toThrow(
@@ -267,6 +270,6 @@ test('a short tag is refused, by form and by the cipher', async () => {
   await expect(refusalOf(() => open(withPart(slot, 4, short)))).resolves.toMatchObject(refused);
 });
 
-test('the receiver is imported by its public half only', () => {
+test('publicOfOpening() returns only the public key', () => {
   expect(publicOfOpening(key).keyObject.equals(createPublicKey(key.keyObject))).toBe(true);
 });

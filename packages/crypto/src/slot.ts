@@ -1,6 +1,7 @@
 /**
- * Compact JWE to one receiver: key slots, delivery slots, shares. Sealed with node:crypto, opened by jose, so that each side checks the other; only where the
- * key lives on a device both are ours. `typ` is known to be right before a key is looked at.
+ * Compact JWE for a single recipient, as used for key slots, delivery slots and shares. Encryption uses node:crypto and
+ * decryption uses jose, so each implementation checks the other. Only keys on a device use our own code for both. `typ`
+ * is always checked before a key is used.
  * @module
  */
 import { randomBytes } from 'node:crypto';
@@ -20,38 +21,51 @@ import { importSealingKey, type OpeningKey, type SealingKey } from './keys.ts';
 import { publicRandom } from './bytes.ts';
 import { SecretBytes } from './secret-bytes.ts';
 
-/** Longest JWE to a receiver, characters: a slot inside a delivery slot for RSA-4096. */
+/** The maximum length of a JWE. The longest one is an RSA-4096 slot nested in a delivery slot. */
 export const slotCharacters = 8192;
 const contentKeyBytes = 32;
 
 export interface JweToSeal {
   readonly typ: JweTyp;
   readonly to: SealingKey;
-  /** Members of the header besides alg, enc, typ, kid and epk. */
+  /** The header members other than `alg`, `enc`, `typ`, `kid` and `epk`. */
   readonly header: Readonly<Record<string, string | number>>;
-  /** Default: the receiver's thumbprint. */
+  /** Defaults to the recipient's thumbprint. */
   readonly kid?: string;
   readonly plaintext: Uint8Array;
 }
 
-/** Seals bytes to one receiver as compact JWE. @source RFC 7516 §5.1 */
-export function sealJwe(o: JweToSeal): Promise<string> {
-  // Synchronous inside (0.1 ms); the promise leaves room for a key that lives in hardware.
-  return Promise.resolve(sealJweNow(o));
+/**
+ * Encrypts bytes for one recipient as a compact JWE.
+ * @source RFC 7516 §5.1
+ */
+export function sealJwe(options: JweToSeal): Promise<string> {
+  // The work is synchronous (0.1 ms). Returning a promise leaves room for hardware keys later.
+  return Promise.resolve(sealJweNow(options));
 }
 
-/** sealJwe without a promise. */
-export function sealJweNow(o: JweToSeal): string {
+/** The synchronous version of `sealJwe`. */
+export function sealJweNow(options: JweToSeal): string {
   const contentKey = randomBytes(contentKeyBytes);
-  const { encryptedKey, epk } = manageKey(contentKey, o.to);
-  const header = { alg: o.to.algorithm, enc: 'A256GCM', typ: o.typ, kid: o.kid ?? o.to.thumbprint, ...o.header, epk };
+  const { encryptedKey, epk } = manageKey(contentKey, options.to);
+  const header = {
+    alg: options.to.algorithm,
+    enc: 'A256GCM',
+    typ: options.typ,
+    kid: options.kid ?? options.to.thumbprint,
+    ...options.header,
+    epk,
+  };
   const protectedPart = Buffer.from(JSON.stringify(header)).toString('base64url');
-  const compact = sealContent(protectedPart, encryptedKey, contentKey, o.plaintext);
+  const compact = sealContent(protectedPart, encryptedKey, contentKey, options.plaintext);
   contentKey.fill(0);
   return compact;
 }
 
-/** The last steps of every compact JWE: the header part is the associated data. @source RFC 7516 §5.1 steps 14–19 */
+/**
+ * Encrypts the plaintext, with the encoded header as associated data, and assembles the compact JWE.
+ * @source RFC 7516 §5.1 steps 14–19
+ */
 export function sealContent(
   protectedPart: string,
   encryptedKey: Uint8Array,
@@ -64,51 +78,55 @@ export function sealContent(
 }
 
 /**
- * Opens a JWE that was sealed to this key.
- * @param o - `kid` is the header's expected kid, by default the key's thumbprint.
- * @throws 'bad_envelope', the same for every failure.
+ * Decrypts a JWE that was encrypted to this key.
+ * @param options - `kid` is the key ID that the header must have. It defaults to the key's thumbprint.
+ * @throws 'bad_envelope', whatever the cause.
  */
 export async function openJwe(
   compact: string,
-  o: { readonly typ: JweTyp; readonly key: OpeningKey; readonly kid?: string },
+  options: { readonly typ: JweTyp; readonly key: OpeningKey; readonly kid?: string },
 ): Promise<{ readonly header: JweHeader; readonly plaintext: SecretBytes }> {
-  const { device } = o.key;
-  if (device !== undefined) return openJweOn(device, compact, o);
+  const { device } = options.key;
+  if (device !== undefined) return openJweOnDevice(device, compact, options);
   try {
-    const { header } = checkJweForKey(compact, o);
-    const { plaintext, protectedHeader } = await compactDecrypt(compact, o.key.keyObject, {
-      keyManagementAlgorithms: [o.key.algorithm],
+    const { header } = checkJweForKey(compact, options);
+    const { plaintext, protectedHeader } = await compactDecrypt(compact, options.key.keyObject, {
+      keyManagementAlgorithms: [options.key.algorithm],
       contentEncryptionAlgorithms: ['A256GCM'],
       maxDecompressedLength: 0,
     });
-    // Once more, on the header that was authenticated.
-    if (protectedHeader.typ !== o.typ) throw new TypeError('The decrypted header has another typ');
+    // Check `typ` again, this time on the header that jose authenticated.
+    if (protectedHeader.typ !== options.typ) throw new TypeError('The decrypted header has a different typ');
     return { header, plaintext: SecretBytes.take(plaintext) };
   } catch (cause) {
     throw slotNotOpened(cause);
   }
 }
 
-/** The same with a key on a device. What the device throws is not about the JWE and passes. @source RFC 7516 §5.2 */
-function openJweOn(
+/**
+ * Decrypts a JWE with a key on a device. The device's own errors are passed on unchanged, because they are not about
+ * the JWE.
+ * @source RFC 7516 §5.2
+ */
+function openJweOnDevice(
   device: OpeningDevice,
   compact: string,
-  o: Parameters<typeof openJwe>[1],
+  options: Parameters<typeof openJwe>[1],
 ): { readonly header: JweHeader; readonly plaintext: SecretBytes } {
-  const checked = attempt(() => {
-    const parsed = checkJweForKey(compact, o);
+  const checked = withSlotErrors(() => {
+    const parsed = checkJweForKey(compact, options);
     return { ...parsed, epk: parsed.header.epk === undefined ? undefined : importSealingKey(parsed.header.epk) };
   });
-  using contentKey = recoverContentKey(o.key, device, checked.encryptedKey, checked.epk);
-  return attempt(() => {
-    if (contentKey?.lengthBytes !== contentKeyBytes) throw new TypeError('The content key does not decrypt');
+  using contentKey = recoverContentKey(options.key, device, checked.encryptedKey, checked.epk);
+  return withSlotErrors(() => {
+    if (contentKey?.lengthBytes !== contentKeyBytes) throw new TypeError('The content key could not be decrypted');
     const associatedData = Buffer.from(checked.protectedPart, 'latin1');
     const plaintext = decryptGcm(contentKey.expose(), checked.iv, associatedData, checked.ciphertext, checked.tag);
     return { header: checked.header, plaintext: SecretBytes.take(plaintext) };
   });
 }
 
-function attempt<T>(step: () => T): T {
+function withSlotErrors<T>(step: () => T): T {
   try {
     return step();
   } catch (cause) {
@@ -116,21 +134,22 @@ function attempt<T>(step: () => T): T {
   }
 }
 
-/** The one error of opening. `cause` is for the log. */
+/** Creates the error for any JWE that cannot be decrypted. `cause` appears only in the log. */
 export function slotNotOpened(cause?: unknown): ProblemError {
   return new ProblemError('bad_envelope', { reason: 'slot_open', cause });
 }
 
-/** Form, `typ`, `kid`, algorithms and ephemeral key, before jose sees the object and before the private key is touched. */
+/** Validates a JWE's format, `typ`, `kid`, algorithms and ephemeral key before jose or the private key is used. */
 function checkJweForKey(
   compact: string,
-  o: { readonly typ: JweTyp; readonly key: OpeningKey; readonly kid?: string },
+  options: { readonly typ: JweTyp; readonly key: OpeningKey; readonly kid?: string },
 ): ParsedJwe {
-  const parsed = parseJwe(compact, o.typ, slotCharacters);
+  const parsed = parseJwe(compact, options.typ, slotCharacters);
   const { alg, enc, kid, epk } = parsed.header;
-  if (kid !== (o.kid ?? o.key.thumbprint)) throw new TypeError('The JWE is for another key');
-  if (alg !== o.key.algorithm || enc !== 'A256GCM') throw new TypeError('The JWE has an algorithm that is not allowed');
-  if (epk !== undefined && importSealingKey(epk).kind !== o.key.kind) {
+  if (kid !== (options.kid ?? options.key.thumbprint)) throw new TypeError('The JWE is for another key');
+  if (alg !== options.key.algorithm || enc !== 'A256GCM')
+    throw new TypeError('The JWE has an algorithm that is not allowed');
+  if (epk !== undefined && importSealingKey(epk).kind !== options.key.kind) {
     throw new TypeError('The ephemeral key is on another curve');
   }
   return parsed;

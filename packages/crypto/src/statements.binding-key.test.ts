@@ -8,22 +8,22 @@ const claims = { bk: [{ ...bindingKey.jwk }], bnd: 'shop/orders-db', exp: 1000, 
 const expected = { nowSeconds: 1000, bnd: 'shop/orders-db' };
 
 describe('openBindingKey()', () => {
-  test('gives the key and its generation', () => {
+  test('returns the key and its sequence number', () => {
     const { key, seq } = openBindingKey(signBindingKey(instance, claims), publicOf(instance), expected);
     expect({ thumbprint: key.thumbprint, seq }).toEqual({ thumbprint: bindingKey.thumbprint, seq: 3 });
   });
 
   test.each([
-    { name: 'of another binding', change: { bnd: 'shop/other' }, reason: 'binding_key_other' },
-    { name: 'that has ended', change: { exp: 999 }, reason: 'binding_key_expired' },
+    { name: 'for a different binding', change: { bnd: 'shop/other' }, reason: 'binding_key_other' },
+    { name: 'that has expired', change: { exp: 999 }, reason: 'binding_key_expired' },
     { name: 'without a key', change: { bk: [] }, code: 'bad_encoding' },
     { name: 'whose binding has no namespace', change: { bnd: 'orders-db' }, code: 'bad_encoding' },
-  ])('refuses a statement $name', ({ change, code = 'bad_proof', reason }) => {
+  ])('rejects a statement $name', ({ change, code = 'bad_proof', reason }) => {
     const open = () => openBindingKey(signBindingKey(instance, { ...claims, ...change }), publicOf(instance), expected);
     expect(open).toThrow(expect.objectContaining({ code, ...(reason === undefined ? {} : { reason }) }));
   });
 
-  test('refuses a statement of another instance', () => {
+  test('rejects a statement signed by a different instance', () => {
     const jws = signBindingKey(generateSigningKey(), claims);
     const refused = expect.objectContaining({ code: 'bad_proof', reason: 'signature_invalid' });
     expect(() => openBindingKey(jws, publicOf(instance), expected)).toThrow(refused);

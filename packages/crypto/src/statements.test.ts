@@ -1,4 +1,7 @@
-/** Proofs, receipts, state statements and operations: what each binds. @module */
+/**
+ * Tests what proofs, receipts, state statements and operations are bound to.
+ * @module
+ */
 import { describe, expect, test } from '@jest/globals';
 import { isProblemError, type Operation, type ReceiptClaims } from '@letterlock/protocol';
 import { hash43, randomIdentifier } from './bytes.ts';
@@ -48,7 +51,7 @@ describe('createProof(), parseProof()', () => {
     expect(proof).toHaveLength(582);
   });
 
-  test('channel binding and writer token appear only where they are given', () => {
+  test('include the channel binding and the writer token only when they are given', () => {
     const { channelBinding: _, ...without } = wanted;
     expect(parseProof(createProof(without)).claims).not.toHaveProperty('cb');
     expect(parseProof(createProof({ ...wanted, writerTokenHash: hash43('token') })).claims.th).toBe(hash43('token'));
@@ -56,14 +59,14 @@ describe('createProof(), parseProof()', () => {
 
   test.each([
     { name: 'more than 4 KiB', compact: `${proof}${'A'.repeat(4096)}`, code: 'too_large' },
-    { name: 'another method', compact: createProof({ ...wanted, method: 'TRACE' }), code: 'bad_encoding' },
+    { name: 'an unsupported method', compact: createProof({ ...wanted, method: 'TRACE' }), code: 'bad_encoding' },
     { name: 'a shorter nonce', compact: createProof({ ...wanted, nonce: nonce.slice(1) }), code: 'bad_encoding' },
     {
-      name: 'a longer target',
+      name: 'an overlong target',
       compact: createProof({ ...wanted, target: `https://a/${'b'.repeat(768)}` }),
       code: 'bad_encoding',
     },
-  ])('refuses $name', async ({ compact, code }) => {
+  ])('rejects $name', async ({ compact, code }) => {
     await expect(refusalOf(() => parseProof(compact))).resolves.toMatchObject({ code });
   });
 });
@@ -80,7 +83,7 @@ describe('verifyReceipt()', () => {
   };
   const receipt = signReceipt(key, claims);
 
-  test('gives back the claims where every expectation holds', () => {
+  test('returns the claims when all expected values match', () => {
     expect(verifyReceipt(receipt, verifier)).toEqual(claims);
     expect(verifyReceipt(receipt, verifier, { id: claims.id, nonce, eh: claims.eh })).toEqual(claims);
   });
@@ -89,20 +92,20 @@ describe('verifyReceipt()', () => {
     { name: 'another id', expected: { id: randomIdentifier() }, reason: 'receipt_id' },
     { name: 'another request', expected: { nonce: nonce.replace('L', 'M') }, reason: 'receipt_nonce' },
     { name: 'another envelope', expected: { eh: hash43('other') }, reason: 'receipt_eh' },
-  ])('refuses a receipt for $name', async ({ expected, reason }) => {
+  ])('rejects a receipt for $name', async ({ expected, reason }) => {
     await expect(refusalOf(() => verifyReceipt(receipt, verifier, expected))).resolves.toMatchObject({
       code: 'bad_proof',
       reason,
     });
   });
 
-  test('refuses a receipt without the nonce that is expected', async () => {
+  test('rejects a receipt without the nonce that is expected', async () => {
     const { nonce: _, ...without } = claims;
     const call = () => verifyReceipt(signReceipt(key, without), verifier, { nonce });
     await expect(refusalOf(call)).resolves.toMatchObject({ code: 'bad_proof', reason: 'receipt_nonce' });
   });
 
-  test('refuses another instance and a changed signature', async () => {
+  test('rejects another instance and a changed signature', async () => {
     for (const call of [
       () => verifyReceipt(receipt, other),
       () => verifyReceipt(withFlippedBit(receipt, 2, 9), verifier),
@@ -116,11 +119,11 @@ describe('verifyState()', () => {
   const claims = { exp: 301, iat: 1, inst: randomIdentifier(), td: 'prod.example', tls: hash43('tls') };
   const statement = signState(key, claims);
 
-  test('gives back the claims for this connection’s key', () => {
+  test('returns the claims for this connection’s key', () => {
     expect(verifyState(statement, verifier, { tls: claims.tls })).toEqual(claims);
   });
 
-  test('refuses another connection’s key, another instance and a changed signature', async () => {
+  test('rejects another connection’s key, another instance and a changed signature', async () => {
     for (const call of [
       () => verifyState(statement, verifier, { tls: hash43('other') }),
       () => verifyState(statement, other, { tls: claims.tls }),
@@ -139,7 +142,7 @@ describe('readOperation()', () => {
     inst: randomIdentifier(),
     nonce: randomIdentifier(),
   };
-  test('gives back the operation and its hash, equal for every signer', () => {
+  test('returns the operation and a hash that is the same for every signer', () => {
     const [first, second] = [signOperation(key, operation), signOperation(generateSigningKey(), operation)];
     expect(readOperation(first).operation).toEqual(operation);
     expect(verifyJws(readOperation(first).jws, verifier)).toBe(true);
@@ -154,12 +157,12 @@ describe('readOperation()', () => {
     { name: 'an unknown operation', claims: { ...operation, op: 'grant.everything' } },
     { name: 'arguments of another operation', claims: { ...operation, op: 'seal' } },
     { name: 'no instance', claims: { op: 'seal', args: {}, exp: 9, nonce: operation.nonce } },
-  ])('refuses $name', async ({ claims }) => {
+  ])('rejects $name', async ({ claims }) => {
     const call = () => readOperation(signOperation(key, claims as unknown as Operation));
     await expect(refusalOf(call)).resolves.toMatchObject({ code: 'bad_encoding' });
   });
 });
 
-test('refusals are problems with a code, never bare errors', async () => {
+test('parseProof() throws a ProblemError for empty input', async () => {
   expect(isProblemError(await refusalOf(() => parseProof('')))).toBe(true);
 });

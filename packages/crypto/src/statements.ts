@@ -1,7 +1,11 @@
 /**
- * What is signed and small: receipts (docs/protocol.md#52-receipts), the state of a connection (docs/protocol.md#42-state-and-trust), the trust bundle
- * (docs/protocol.md#31-workloads) and the key of a binding (docs/protocol.md#51-for-a-binding) by the instance key; proofs of requests and operations of admins
- * (docs/protocol.md#4-challenge-and-proof) by callers. Whether a proof holds is core's to judge, and the expiry of a state the caller's, whose clock may be wrong.
+ * Signs and verifies the protocol's small statements. The instance key signs receipts (docs/protocol.md#52-receipts),
+ * state statements (docs/protocol.md#42-state-and-trust), trust bundles (docs/protocol.md#31-workloads) and binding
+ * keys (docs/protocol.md#51-for-a-binding). Clients sign request proofs and admin operations
+ * (docs/protocol.md#4-challenge-and-proof).
+ *
+ * The core package decides whether a proof is valid. The expiry of a state statement is left to the caller, whose clock
+ * may be wrong.
  * @module
  */
 import {
@@ -37,7 +41,10 @@ export function signReceipt(key: SigningKey, claims: Written<ReceiptClaims>): st
   return signJws({ typ: typ.receipt, key, claims });
 }
 
-/** Verifies a receipt; each given expectation must hold. @throws 'bad_encoding', 'bad_proof' */
+/**
+ * Verifies a receipt, and checks that it matches each value given in `expected`.
+ * @throws 'bad_encoding', 'bad_proof'
+ */
 export function verifyReceipt(
   jws: string,
   key: VerifyingKey,
@@ -52,51 +59,60 @@ export function verifyReceipt(
   return claims;
 }
 
-/** Signs a statement with the instance key. */
+/** Signs a state statement with the instance key. */
 export function signState(key: SigningKey, claims: StateClaims): string {
   return signJws({ typ: typ.state, key, claims });
 }
 
-/** Verifies a statement. @param expected - `tls`: thumbprint of the connection's key. @throws 'bad_encoding', 'bad_proof' */
+/**
+ * Verifies a state statement. It does not check the expiry.
+ * @param expected - `tls` is the thumbprint of the server's TLS key on this connection.
+ * @throws 'bad_encoding', 'bad_proof'
+ */
 export function verifyState(jws: string, key: VerifyingKey, expected: { readonly tls: string }): StateClaims {
   const claims = openJws(jws, { typ: typ.state, key, claims: stateClaims });
   if (claims.tls !== expected.tls) throw new ProblemError('bad_proof', { reason: 'state_tls' });
   return claims;
 }
 
-/** Signs a bundle with the instance key. */
+/** Signs a trust bundle with the instance key. */
 export function signBundle(key: SigningKey, claims: BundleClaims): string {
   return signJws({ typ: typ.bundle, key, claims });
 }
 
 /**
- * Verifies a bundle. @param o - `leastSeq`: of the newest bundle seen before; 0 for none.
- * @throws 'bad_encoding', 'bad_proof' with reason signature_invalid, bundle_expired or bundle_older
+ * Verifies a trust bundle.
+ * @param options - `leastSeq` is the sequence number of the newest bundle seen so far, or 0 if there was none.
+ * @throws 'bad_encoding', or 'bad_proof' with reason signature_invalid, bundle_expired or bundle_older.
  */
 export function openBundle(
   jws: string,
   key: VerifyingKey,
-  o: { readonly nowSeconds: number; readonly leastSeq: number },
+  options: { readonly nowSeconds: number; readonly leastSeq: number },
 ): BundleClaims {
   const claims = openJws(jws, { typ: typ.bundle, key, claims: bundleClaims, maximumCharacters: bundleCharacters });
-  if (claims.seq < o.leastSeq) throw new ProblemError('bad_proof', { reason: 'bundle_older' });
-  if (o.nowSeconds > claims.exp) throw new ProblemError('bad_proof', { reason: 'bundle_expired' });
+  if (claims.seq < options.leastSeq) throw new ProblemError('bad_proof', { reason: 'bundle_older' });
+  if (options.nowSeconds > claims.exp) throw new ProblemError('bad_proof', { reason: 'bundle_expired' });
   return claims;
 }
 
-/** Signs which keys a binding has, the newest first: what a writer encrypts to. */
+/** Signs the list of a binding's public keys, newest first. Writers encrypt to the first one. */
 export function signBindingKey(key: SigningKey, claims: BindingKeyClaims): string {
   return signJws({ typ: typ.bindingKey, key, claims });
 }
 
 /**
- * Verifies the statement. @param o - `bnd`: `<namespace>/<name>` of the binding that was asked for
- * @returns the key to encrypt to, and who receives and what opens once, if that was known. @throws 'bad_encoding', 'bad_key', 'bad_proof' with reason signature_invalid, binding_key_other or binding_key_expired
+ * Verifies the statement that lists a binding's keys.
+ * @param options - `bnd` is the `<namespace>/<name>` of the requested binding.
+ * @returns The key to encrypt to. If the statement includes them, also the binding's recipients and its one-time
+ * secrets.
+ * @throws 'bad_encoding', 'bad_key', or 'bad_proof' with reason signature_invalid, binding_key_other or
+ * binding_key_expired.
  */
 export function openBindingKey(
   jws: string,
   key: VerifyingKey,
-  o: { readonly nowSeconds: number; readonly bnd: string },
+  options: { readonly nowSeconds: number; readonly bnd: string },
 ): {
   readonly key: SealingKey;
   readonly seq: number;
@@ -104,48 +120,58 @@ export function openBindingKey(
   readonly once: readonly OnceSecret[];
 } {
   const claims = openJws(jws, { typ: typ.bindingKey, key, claims: bindingKeyClaims });
-  if (claims.bnd !== o.bnd) throw new ProblemError('bad_proof', { reason: 'binding_key_other' });
-  if (o.nowSeconds > claims.exp) throw new ProblemError('bad_proof', { reason: 'binding_key_expired' });
+  if (claims.bnd !== options.bnd) throw new ProblemError('bad_proof', { reason: 'binding_key_other' });
+  if (options.nowSeconds > claims.exp) throw new ProblemError('bad_proof', { reason: 'binding_key_expired' });
   const { bk, seq, rcp = [], once = [] } = claims;
   return { key: importSealingKey(bk[0]), seq, recipients: rcp, once };
 }
 
-/** Signs a proof. @param o - `target` is origin and path; the hashes are 43 characters of base64url. */
-export function createProof(o: {
+/**
+ * Signs the proof for one request.
+ * @param options - `target` is the request's origin and path. All hashes have 43 base64url characters.
+ */
+export function createProof(options: {
   readonly key: SigningKey;
   readonly method: string;
   readonly target: string;
   readonly bodyHash: string;
   readonly nonce: string;
   readonly iat: number;
-  /** SHA-256 of the TLS exporter; absent where the proof's key is the TLS client key. */
+  /** The SHA-256 hash of the TLS exporter value. Omit it if the proof's key is also the TLS client key. */
   readonly channelBinding?: string;
   readonly writerTokenHash?: string;
 }): string {
   const claims = canonicalize({
-    bh: o.bodyHash,
-    cb: o.channelBinding,
-    htm: o.method,
-    htu: o.target,
-    iat: o.iat,
-    nonce: o.nonce,
-    th: o.writerTokenHash,
+    bh: options.bodyHash,
+    cb: options.channelBinding,
+    htm: options.method,
+    htu: options.target,
+    iat: options.iat,
+    nonce: options.nonce,
+    th: options.writerTokenHash,
   });
-  return signJws({ typ: typ.proof, key: o.key, claims });
+  return signJws({ typ: typ.proof, key: options.key, claims });
 }
 
-/** Reads a proof's form; the signature is not yet verified. @throws 'bad_encoding', 'too_large' */
+/**
+ * Parses a proof without verifying its signature.
+ * @throws 'bad_encoding', 'too_large'
+ */
 export function parseProof(compact: string): { readonly jws: ParsedJws; readonly claims: ProofClaims } {
   const jws = parseJws(compact, typ.proof, limits.proofBytes);
   return { jws, claims: readClaims(proofClaims, jws.payload) };
 }
 
-/** Signs an operation; signers of one quorum sign byte-equal claims. */
+/** Signs an admin operation. All members of a quorum must sign identical claims. */
 export function signOperation(key: SigningKey, claims: Operation): string {
   return signJws({ typ: typ.operation, key, claims });
 }
 
-/** Reads an operation's form; verify `jws` with verifyJws. `oh` = SHA-256 of the payload. @throws 'bad_encoding', 'too_large' */
+/**
+ * Parses an admin operation without verifying it; pass `jws` to `verifyJws` for that. `oh` is the SHA-256 hash of the
+ * payload.
+ * @throws 'bad_encoding', 'too_large'
+ */
 export function readOperation(jws: string): {
   readonly jws: ParsedJws;
   readonly operation: Operation;

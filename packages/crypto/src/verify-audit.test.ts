@@ -1,4 +1,7 @@
-/** `audit verify`: one good trail, and rows that differ from it in one place. @module */
+/**
+ * Tests `audit verify` with one valid trail and variants that each differ from it in one place.
+ * @module
+ */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, test } from '@jest/globals';
@@ -55,7 +58,10 @@ function lineOf(ckpt: string, key: SigningKey = instance): string {
   return canonicalize({ ckpt, key: { ...publicOf(key).jwk } });
 }
 
-/** Records 1, 2, 4, 5 (3 is void) of one replica and 1 of another, three checkpoints, and record 6 after them. */
+/**
+ * Builds a trail with records 1, 2, 4 and 5 of one replica (3 is void), record 1 of another, three checkpoints, and an
+ * uncovered record 6.
+ */
 function makeTrail(key: SigningKey = instance) {
   const records = [record(1), record(2), record(4, { void: [3] }), record(5), record(6)] as const;
   const [r1, r2, r4, r5, r6] = records;
@@ -79,7 +85,7 @@ function verify(...files: readonly (readonly string[])[]): AuditReport {
 }
 
 describe('AuditVerifier', () => {
-  test('finds nothing in a whole trail, and counts', () => {
+  test('reports no findings and the right counts for a complete trail', () => {
     expect(verify(makeTrail().lines)).toEqual({
       findings: [],
       records: 6,
@@ -93,7 +99,7 @@ describe('AuditVerifier', () => {
     });
   });
 
-  test('the files of two replicas may each hold the whole chain, and a line may come twice', () => {
+  test('accepts overlapping files and repeated lines', () => {
     const { lines } = makeTrail();
     const ofOther = lines.filter((line) => line.includes(other) || line.startsWith('{"ckpt"'));
     const ofReplica = lines.filter((line) => !line.includes(other));
@@ -101,7 +107,7 @@ describe('AuditVerifier', () => {
     expect(verify([...lines.slice(0, 2), ...lines])).toMatchObject({ findings: [], records: 6, repeated: 2 });
   });
 
-  test('a trail without a checkpoint is not proved', () => {
+  test('counts all records as uncovered when there is no checkpoint', () => {
     expect(verify([record(1), record(2)])).toMatchObject({ findings: [], records: 2, uncovered: 2, last: undefined });
   });
 
@@ -110,32 +116,32 @@ describe('AuditVerifier', () => {
     readonly AuditFindingKind[],
     (trail: ReturnType<typeof makeTrail>) => readonly string[],
   ][] = [
-    ['one byte of a record changed', ['changed'], ({ lines }) => lines.with(1, record(2, { who: 'Reader' }))],
-    ['one byte of the form changed', ['unreadable', 'gap'], ({ lines }) => lines.with(1, `${lines[1]!} `)],
-    ['a covered record removed', ['gap'], ({ lines }) => lines.toSpliced(1, 1)],
-    ['all records of a replica removed', ['gap'], ({ lines }) => lines.toSpliced(3, 1)],
-    ['a record removed before one that is not covered', ['gap'], ({ lines }) => [...lines, record(8)]],
-    ['two records swapped', ['order'], ({ lines }) => lines.with(0, lines[1]!).with(1, lines[0]!)],
+    ['a record with one changed byte', ['changed'], ({ lines }) => lines.with(1, record(2, { who: 'Reader' }))],
+    ['a record with a trailing space', ['unreadable', 'gap'], ({ lines }) => lines.with(1, `${lines[1]!} `)],
+    ['a missing covered record', ['gap'], ({ lines }) => lines.toSpliced(1, 1)],
+    ['a replica whose records are all missing', ['gap'], ({ lines }) => lines.toSpliced(3, 1)],
+    ['a gap before an uncovered record', ['gap'], ({ lines }) => [...lines, record(8)]],
+    ['two swapped records', ['order'], ({ lines }) => lines.with(0, lines[1]!).with(1, lines[0]!)],
     [
-      'the contents of two numbers swapped',
+      'two records with swapped contents',
       ['changed'],
       ({ lines }) => lines.with(0, record(1, { at: 1_790_000_002 })).with(1, record(2, { at: 1_790_000_001 })),
     ],
-    ['a number with two records', ['duplicate'], ({ lines }) => [...lines, record(2, { who: 'somebody' })]],
-    ['the first checkpoint removed', ['checkpoint_missing'], ({ lines }) => lines.toSpliced(2, 1)],
-    ['a checkpoint removed', ['checkpoint_missing'], ({ lines }) => lines.toSpliced(4, 1)],
+    ['two records with the same number', ['duplicate'], ({ lines }) => [...lines, record(2, { who: 'somebody' })]],
+    ['a missing first checkpoint', ['checkpoint_missing'], ({ lines }) => lines.toSpliced(2, 1)],
+    ['a missing checkpoint', ['checkpoint_missing'], ({ lines }) => lines.toSpliced(4, 1)],
     [
-      'a checkpoint by another key, which stands beside it',
+      'a checkpoint signed by a different key, which its line includes',
       ['signature', 'checkpoint_missing'],
       ({ lines }) => lines.with(4, makeTrail(foreign).lines[4]!),
     ],
     [
-      'a checkpoint by another key beside the right key',
+      'a checkpoint signed by a different key, whose line claims the right key',
       ['signature', 'checkpoint_missing'],
       ({ lines }) => lines.with(4, lineOf(makeTrail(foreign).checkpoints[1])),
     ],
     [
-      'another checkpoint of the same number',
+      'two checkpoints with the same number',
       ['link'],
       ({ lines, checkpoints }) => [
         ...lines,
@@ -143,7 +149,7 @@ describe('AuditVerifier', () => {
       ],
     ],
     [
-      'a checkpoint that names another one before it',
+      'a checkpoint with the wrong previous hash',
       ['link'],
       ({ lines, records }) =>
         lines.with(
@@ -168,7 +174,7 @@ describe('AuditVerifier', () => {
         ),
     ],
     [
-      'a checkpoint that goes back',
+      'a checkpoint that goes back to an earlier record',
       ['link'],
       ({ lines, checkpoints }) => [
         ...lines,
@@ -176,17 +182,17 @@ describe('AuditVerifier', () => {
       ],
     ],
     ['a record for a void number', ['order', 'void', 'changed'], ({ lines }) => lines.toSpliced(8, 0, record(3))],
-    ['a void number that is declared no more', ['gap'], ({ lines }) => lines.with(5, record(4))],
-    ['a line of something else', ['unreadable'], ({ lines }) => [...lines, '{"level":"info"}']],
+    ['a void number whose declaration was removed', ['gap'], ({ lines }) => lines.with(5, record(4))],
+    ['an unrelated line', ['unreadable'], ({ lines }) => [...lines, '{"level":"info"}']],
     ['a checkpoint without its key', ['unreadable'], ({ lines }) => [...lines, '{"ckpt":"AA.AA.AA"}']],
   ];
 
-  test.each(rows)('%s', (_, kinds, change) => {
+  test.each(rows)('detects %s', (_, kinds, change) => {
     const found = verify(change(makeTrail())).findings.map(({ kind }) => kind);
     expect(found.toSorted()).toEqual(kinds.toSorted());
   });
 
-  /** Checkpoint 4 proves a record that says up to which checkpoint everything is deleted, and first covers a third replica. */
+  /** Builds a trail whose checkpoint 4 covers a purge record and the first records of a third replica. */
   function makePurgedTrail(through = 2) {
     const { records, checkpoints, lines } = makeTrail();
     const purge = record(7, { act: purgeAct, obj: purgeObject(through) });
@@ -203,12 +209,12 @@ describe('AuditVerifier', () => {
   }
 
   test.each([
-    ['all of it', 2, 4, 2],
-    ['not yet the records of the last one', 2, 3, 2],
-    ['half of the records of the last one', 3, 6, 3],
-    ['the last checkpoint too', 2, 5, 3],
-    ['the first record', 2, 1, 1],
-  ])('a trail may begin later where it proves that the service deletes what is missing: %s', (_, ...row) => {
+    ['everything purged is missing', 2, 4, 2],
+    ["the last purged checkpoint's records remain", 2, 3, 2],
+    ["half of the last purged checkpoint's records remain", 3, 6, 3],
+    ['the last purged checkpoint is missing too', 2, 5, 3],
+    ['only the first record is missing', 2, 1, 1],
+  ])('accepts a trail whose start is covered by a verified purge when %s', (_, ...row) => {
     const [through, deleted, n] = row;
     const { all } = makePurgedTrail(through);
     expect(verify(all)).toMatchObject({ findings: [], begins: undefined });
@@ -220,40 +226,37 @@ describe('AuditVerifier', () => {
     [1, 4, ['checkpoint_missing', 'gap', 'gap']],
     [2, 4, ['changed']],
     [3, 4, []],
-  ])(
-    'everything from checkpoint %d on must be there if that is asked for: %d lines are missing',
-    (from, cut, kinds) => {
-      const verifier = new AuditVerifier(instance.thumbprint);
-      for (const [at, line] of makePurgedTrail().all.slice(cut).entries())
-        verifier.add(line, { file: 'file', line: at + 1 });
-      const { findings } = verifier.report({ from });
-      expect(findings.map(({ kind }) => kind).toSorted()).toEqual(kinds);
-    },
-  );
+  ])('requires a complete trail from checkpoint %d on request, with %d lines removed', (from, cut, kinds) => {
+    const verifier = new AuditVerifier(instance.thumbprint);
+    for (const [at, line] of makePurgedTrail().all.slice(cut).entries())
+      verifier.add(line, { file: 'file', line: at + 1 });
+    const { findings } = verifier.report({ from });
+    expect(findings.map(({ kind }) => kind).toSorted()).toEqual(kinds);
+  });
 
   test.each<[string, readonly AuditFindingKind[], (left: readonly string[]) => readonly string[]]>([
-    ['one checkpoint more is missing', ['checkpoint_missing', 'gap'], (left) => left.slice(4)],
+    ['one more checkpoint is missing', ['checkpoint_missing', 'gap'], (left) => left.slice(4)],
     ['its first checkpoint is missing, and a record after it', ['changed'], (left) => left.slice(2)],
     ['a record that was not deleted is missing', ['changed'], (left) => left.toSpliced(1, 1)],
     ['the first record of a later replica is missing', ['changed'], (left) => left.toSpliced(6, 1)],
     ['all records of a later replica are missing', ['changed'], (left) => left.toSpliced(6, 2)],
     ['a record in between is missing', ['gap'], (left) => left.toSpliced(2, 1)],
     [
-      'the deletion is not the one that was recorded',
+      'the purge record was modified',
       ['checkpoint_missing', 'gap'],
       (left) => left.slice(4).with(1, makePurgedTrail().purge.replace('checkpoint/2', 'checkpoint/3')),
     ],
     [
-      'the deletion is recorded where nothing proves it',
+      'no checkpoint covers the purge record',
       ['checkpoint_missing', 'gap'],
       (left) => [...left.slice(4), record(8, { act: purgeAct, obj: purgeObject(3) })],
     ],
-  ])('a trail that begins later is as strict about the rest: %s', (_, kinds, change) => {
+  ])('still reports findings in a purged trail when %s', (_, kinds, change) => {
     const found = verify(change(makePurgedTrail().all.slice(4))).findings.map(({ kind }) => kind);
     expect(found.toSorted()).toEqual(kinds.toSorted());
   });
 
-  test('finds a trail that ends before a checkpoint that is known to exist', () => {
+  test('detects a trail that ends before a checkpoint that is known to exist', () => {
     const { lines } = makeTrail();
     const verifier = new AuditVerifier(instance.thumbprint);
     for (const [at, line] of lines.slice(0, 5).entries()) verifier.add(line, { file: 'file', line: at + 1 });
@@ -263,12 +266,12 @@ describe('AuditVerifier', () => {
     ]);
   });
 
-  test('names replica, numbers and place', () => {
+  test('names the replica, the numbers and the line in a finding', () => {
     const { lines } = makeTrail();
     expect(verify(lines.with(6, record(5, { who: 'Reader' }))).findings).toEqual([
       {
         kind: 'changed',
-        what: `Records 3 to 5 of replica ${replica} are not those that checkpoint 3 was made over`,
+        what: `Records 3 to 5 of replica ${replica} differ from those that checkpoint 3 signed`,
         file: 'file 0',
         line: 8,
       },
@@ -282,11 +285,11 @@ describe('AuditVerifier', () => {
 describe('verifyCheckpoint()', () => {
   const claims: CheckpointClaims = { au: [[replica, 1, runOver([])]], n: 1, rev: 1, t: 1 };
 
-  test('gives the claims back', () => {
+  test('returns the signed claims', () => {
     expect(verifyCheckpoint(signCheckpoint(instance, claims), publicOf(instance))).toEqual(claims);
   });
 
-  test('refuses another key', () => {
+  test('rejects another key', () => {
     expect(() => verifyCheckpoint(signCheckpoint(foreign, claims), publicOf(instance))).toThrow(
       expect.objectContaining({ code: 'bad_proof' }),
     );
@@ -299,7 +302,7 @@ describe('audit files that released versions wrote', () => {
     readonly trails: readonly { readonly name: string; readonly fingerprint: string; readonly lines: string[] }[];
   };
 
-  test.each(trails)('verify $name', ({ fingerprint, lines }) => {
+  test.each(trails)('verify without findings: $name', ({ fingerprint, lines }) => {
     const verifier = new AuditVerifier(fingerprint);
     for (const [index, text] of lines.entries()) verifier.add(text, { file, line: index + 1 });
     expect(verifier.report({ from: 1, through: 1 })).toMatchObject({ findings: [], records: 14, uncovered: 0 });

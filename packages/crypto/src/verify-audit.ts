@@ -1,6 +1,6 @@
 /**
- * Verifies an audit trail without the service: every record there once, unchanged, and covered by a chain of checkpoints. What
- * no checkpoint covers is only counted.
+ * Verifies an audit trail offline: every record must be present, unchanged, and covered by a chain of signed
+ * checkpoints. Records that no checkpoint covers yet are only counted.
  * @module
  */
 import {
@@ -30,64 +30,68 @@ import {
 import { auditRecordDigest, verifyCheckpoint } from './checkpoint.ts';
 import { importVerifyingKey, type VerifyingKey } from './keys.ts';
 
-/** Line of a sink that holds a checkpoint, with the public key that it is by. */
+/** Parses a sink line that contains a checkpoint and the public key that signed it. */
 export const checkpointLine = object({ ckpt: jws(8192), key: publicJwk });
 
 export interface AuditReport {
   readonly findings: readonly AuditFinding[];
   readonly records: number;
   readonly replicas: number;
-  /** Numbers that records declare void. */
+  /** The count of sequence numbers that were declared void, which means that they were never used. */
   readonly voids: number;
-  /** Lines that repeat an earlier one to the byte, as a sink may that does not know whether a line arrived. */
+  /** The count of exact duplicate lines. A sink repeats a line when it does not know whether the line arrived. */
   readonly repeated: number;
   readonly checkpoints: number;
-  /** Records that no checkpoint covers yet. */
+  /** The count of records that no checkpoint covers yet. */
   readonly uncovered: number;
-  /** Number and time of the last checkpoint. */
+  /** The number and time of the last checkpoint. */
   readonly last: { readonly n: number; readonly t: number } | undefined;
-  /** Number and time of the checkpoint where the trail begins, if the service itself says that it has deleted what was before. */
+  /** The number and time of the first checkpoint, if the service recorded that it purged everything before it. */
   readonly begins: { readonly n: number; readonly t: number } | undefined;
 }
 
-/** Act of a record that says which records the service deletes since their time is over; its object is `checkpoint/<n>`. */
+/** The action of the audit record that reports a purge of old records. Its object is `checkpoint/<n>`. */
 export const purgeAct = 'audit.purge';
 
-/** Object of such a record: everything up to this checkpoint. */
+/** Formats the object of a purge record, which means that everything up to checkpoint `n` is deleted. */
 export function purgeObject(n: number): string {
   return `checkpoint/${n}`;
 }
 const purgeObjectForm = /^checkpoint\/([1-9]\d{0,14})$/;
 
-/** Takes the lines of all files, then reports. A file may repeat another; no line needs to come before another's file. */
+/**
+ * Verifies an audit trail. Add the lines of all files, and then call `report()`. Files may overlap and may be added in
+ * any order.
+ */
 export class AuditVerifier {
   readonly #fingerprint: string;
   readonly #findings: AuditFinding[] = [];
   readonly #replicas = new Map<string, KnownReplica>();
   readonly #checkpoints = new Map<number, KnownCheckpoint>();
-  /** Highest number so far, by file and replica. */
+  /** The highest sequence number seen so far, for each file and replica. */
   readonly #reached = new Map<string, number>();
   #repeated = 0;
 
-  /** @param fingerprint - thumbprint of the instance key, the only thing that is trusted */
+  /** @param fingerprint - The thumbprint of the instance key, which is the only trusted input. */
   constructor(fingerprint: string) {
     this.#fingerprint = fingerprint;
   }
 
-  /** One line without its end. */
+  /** Adds one line, without its trailing newline. */
   add(text: string, place: Place): void {
     try {
       if (text.startsWith('{"ckpt":')) this.#addCheckpoint(text, place);
       else this.#addRecord(readClaims(auditRecordClaims, text), encodeUtf8(text), place);
     } catch (error) {
       if (!isProblemError(error)) throw error;
-      this.#find('unreadable', 'The line is neither a record nor a checkpoint', place);
+      this.#addFinding('unreadable', 'The line is neither a record nor a checkpoint', place);
     }
   }
 
   /**
-   * @param expected - `through`: a checkpoint that is known to exist, so that a trail which ends before it is found short; `from`: one
-   * from which on everything is known to be there. Default: from where the service has kept it
+   * Checks all lines added so far.
+   * @param expected - `through` is a checkpoint that is known to exist, so that a truncated trail is detected. `from`
+   * is the checkpoint from which the trail must be complete; by default, it must be complete since the last purge.
    */
   report(expected: { readonly from?: number; readonly through?: number } = {}): AuditReport {
     const ordered = [...this.#checkpoints.values()].toSorted((a, b) => a.claims.n - b.claims.n);
@@ -122,13 +126,13 @@ export class AuditVerifier {
       repeated: this.#repeated,
       checkpoints: ordered.length,
       uncovered,
-      last: placeInTime(ordered.at(-1)?.claims),
-      begins: placeInTime(beginning?.claims),
+      last: summariseCheckpoint(ordered.at(-1)?.claims),
+      begins: summariseCheckpoint(beginning?.claims),
     };
   }
 
   #addRecord({ rep, seq, void: voids, act, obj }: AuditRecordClaims, bytes: Uint8Array, place: Place): void {
-    const replica = this.#replicaOf(rep);
+    const replica = this.#getOrCreateReplica(rep);
     const digest = auditRecordDigest(bytes);
     const known = replica.records.get(seq);
     if (known?.digest.equals(digest) === true) {
@@ -136,16 +140,17 @@ export class AuditVerifier {
       return;
     }
     if (known !== undefined) {
-      this.#find('duplicate', `Number ${seq} of replica ${rep} has two different records`, place);
+      this.#addFinding('duplicate', `Number ${seq} of replica ${rep} has two different records`, place);
       return;
     }
     const inFile = `${rep} ${place.file}`;
     const reached = this.#reached.get(inFile) ?? 0;
-    if (seq < reached) this.#find('order', `Number ${seq} of replica ${rep} stands after number ${reached}`, place);
+    if (seq < reached)
+      this.#addFinding('order', `Number ${seq} of replica ${rep} appears after number ${reached}`, place);
     else this.#reached.set(inFile, seq);
     replica.records.set(seq, { ...place, digest });
     replica.highest = Math.max(replica.highest, seq);
-    // A record that fills its own number with a declaration is a record like any other.
+    // A record that declares its own number void still occupies that number, so it counts as a normal record.
     for (const number of voids) if (number !== seq) replica.voids.set(number, seq);
     if (act === purgeAct) replica.purges.set(seq, Number(purgeObjectForm.exec(obj)?.[1] ?? 0));
   }
@@ -154,13 +159,13 @@ export class AuditVerifier {
     const { ckpt, key: jwk } = checkpointLine(parseCanonical(text), '');
     const claims = this.#verify(ckpt, jwk);
     if (claims === undefined) {
-      this.#find('signature', 'The checkpoint is not signed by the expected instance key', place);
+      this.#addFinding('signature', 'The checkpoint is not signed by the expected instance key', place);
       return;
     }
     const known = this.#checkpoints.get(claims.n);
     if (known === undefined) this.#checkpoints.set(claims.n, { ...place, jws: ckpt, claims });
     else if (known.jws === ckpt) this.#repeated += 1;
-    else this.#find('link', `There are two different checkpoints ${claims.n}`, place);
+    else this.#addFinding('link', `There are two different checkpoints with number ${claims.n}`, place);
   }
 
   #verify(ckpt: string, jwk: Readonly<Record<string, string>>): CheckpointClaims | undefined {
@@ -173,7 +178,7 @@ export class AuditVerifier {
     }
   }
 
-  #replicaOf(id: string): KnownReplica {
+  #getOrCreateReplica(id: string): KnownReplica {
     let replica = this.#replicas.get(id);
     if (replica === undefined) {
       replica = emptyReplica();
@@ -182,11 +187,11 @@ export class AuditVerifier {
     return replica;
   }
 
-  #find(kind: AuditFindingKind, what: string, { file, line }: Place): void {
+  #addFinding(kind: AuditFindingKind, what: string, { file, line }: Place): void {
     this.#findings.push({ kind, what, file, line });
   }
 }
 
-function placeInTime(claims: CheckpointClaims | undefined): AuditReport['last'] {
+function summariseCheckpoint(claims: CheckpointClaims | undefined): AuditReport['last'] {
   return claims === undefined ? undefined : { n: claims.n, t: claims.t };
 }

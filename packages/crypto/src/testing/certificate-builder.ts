@@ -1,4 +1,7 @@
-/** X.509 certificates for tests, right or wrong in exactly one way. @module */
+/**
+ * Builds X.509 certificates for tests, either valid or with one deliberate defect.
+ * @module
+ */
 import { generateKeyPairSync, sign, type KeyObject } from 'node:crypto';
 import { issuedAt } from './delivered.ts';
 
@@ -37,7 +40,7 @@ export interface TestCertificate {
   readonly publicKey: KeyObject;
 }
 
-/** One DER element. */
+/** Encodes one DER element. */
 export function der(tag: number, ...contents: readonly Uint8Array[]): Buffer {
   const content = Buffer.concat(contents);
   const { length } = content;
@@ -53,7 +56,7 @@ export const authority = (pathLength?: number): TestExtension => ({
   value: sequence(hex('0101ff'), ...(pathLength === undefined ? [] : [hex(`02010${pathLength}`)])),
 });
 export const noAuthority: TestExtension = { id: extensionIds.basicConstraints, value: sequence() };
-/** `bits`: first octet of the key usage. 80 digitalSignature, 04 keyCertSign. */
+/** Creates a key usage extension from its first byte: 80 is digitalSignature, 04 keyCertSign, 20 keyEncipherment. */
 export const usage = (bits: '80' | '04' | '20'): TestExtension => ({
   id: extensionIds.keyUsage,
   isCritical: true,
@@ -64,26 +67,26 @@ export const purpose = (name: 'client' | 'server' | 'any'): TestExtension => {
   return { id: extensionIds.extendedKeyUsage, value: sequence(der(0x06, hex(ids[name]))) };
 };
 
-/** Writes and signs a certificate; self-signed without an issuer. Keys are P-256 unless a pair is given. */
-export function buildCertificate(o: CertificateToBuild): TestCertificate {
-  const pair = o.pair ?? generateKeyPairSync('ec', { namedCurve: 'P-256' });
-  const issuer = o.issuer ?? { subject: o.subject, privateKey: pair.privateKey };
-  const algorithm = sequence(der(0x06, hex(signatureIds[o.digest ?? 'sha256'])));
-  const extensions = o.extensions.map(({ id, isCritical, value }) =>
+/** Builds and signs a certificate. By default, it is self-signed and has a new P-256 key. */
+export function buildCertificate(options: CertificateToBuild): TestCertificate {
+  const pair = options.pair ?? generateKeyPairSync('ec', { namedCurve: 'P-256' });
+  const issuer = options.issuer ?? { subject: options.subject, privateKey: pair.privateKey };
+  const algorithm = sequence(der(0x06, hex(signatureIds[options.digest ?? 'sha256'])));
+  const extensions = options.extensions.map(({ id, isCritical, value }) =>
     sequence(der(0x06, hex(id)), ...(isCritical === true ? [hex('0101ff')] : []), der(0x04, value)),
   );
   const tbs = sequence(
-    ...(o.version === 1 ? [] : [der(0xa0, hex(`02010${(o.version ?? 3) - 1}`))]),
+    ...(options.version === 1 ? [] : [der(0xa0, hex(`02010${(options.version ?? 3) - 1}`))]),
     der(0x02, hex('01')),
     algorithm,
     distinguishedName(issuer.subject),
-    sequence(time(o.notBefore ?? issuedAt - 60), time(o.notAfter ?? issuedAt + 60)),
-    distinguishedName(o.subject),
+    sequence(time(options.notBefore ?? issuedAt - 60), time(options.notAfter ?? issuedAt + 60)),
+    distinguishedName(options.subject),
     pair.publicKey.export({ type: 'spki', format: 'der' }),
     ...(extensions.length === 0 ? [] : [der(0xa3, sequence(...extensions))]),
   );
-  const signature = sign(o.digest ?? 'sha256', tbs, issuer.privateKey);
-  return { der: sequence(tbs, algorithm, der(0x03, hex('00'), signature)), subject: o.subject, ...pair };
+  const signature = sign(options.digest ?? 'sha256', tbs, issuer.privateKey);
+  return { der: sequence(tbs, algorithm, der(0x03, hex('00'), signature)), subject: options.subject, ...pair };
 }
 
 function distinguishedName(common: string): Buffer {

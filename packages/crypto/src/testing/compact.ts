@@ -1,27 +1,30 @@
-/** Changes to compact JWS and JWE for tests: one header member, one part, one bit. @module */
+/**
+ * Test helpers that tamper with one header member, part or bit of a compact JWS or JWE.
+ * @module
+ */
 import { decodeBase64url, encodeBase64url, encodeUtf8 } from '@letterlock/protocol';
 
-/** The decoded header of a compact object. */
+/** Decodes the header of a compact JWS or JWE. */
 export function headerOf(compact: string): Record<string, unknown> {
   return JSON.parse(Buffer.from(compact.split('.')[0]!, 'base64url').toString('utf8')) as Record<string, unknown>;
 }
 
-/** The same object with members of its header replaced or added; `undefined` removes one. Nothing is signed or sealed again. */
+/** Replaces or adds header members, without signing or encrypting again. A value of `undefined` removes a member. */
 export function withHeader(compact: string, changes: Readonly<Record<string, unknown>>): string {
   return withRawHeader(compact, JSON.stringify({ ...headerOf(compact), ...changes }));
 }
 
-/** The same object with exactly this text as its header. */
+/** Replaces the header with exactly this text. */
 export function withRawHeader(compact: string, header: string): string {
   return withPart(compact, 0, encodeBase64url(encodeUtf8(header)));
 }
 
-/** The same object with one part replaced. */
+/** Replaces one of the dot-separated parts. */
 export function withPart(compact: string, index: number, part: string): string {
   return compact.split('.').with(index, part).join('.');
 }
 
-/** The same object with one bit of one part flipped; the part stays canonical base64url. */
+/** Flips one bit of one part, which remains canonical base64url. */
 export function withFlippedBit(compact: string, index: number, bit: number): string {
   const bytes = decodeBase64url(compact.split('.')[index]!);
   const at = bit % (bytes.length * 8);
@@ -29,7 +32,7 @@ export function withFlippedBit(compact: string, index: number, bit: number): str
   return withPart(compact, index, encodeBase64url(bytes));
 }
 
-/** The second base64url spelling of a part whose last character has unused bits; undefined if it has none. */
+/** Returns a non-canonical encoding of a base64url string by setting an unused bit, or undefined if it has none. */
 export function withStrayBits(part: string): string | undefined {
   if (part.length % 4 === 0) return undefined;
   const alphabet = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_';

@@ -1,4 +1,7 @@
-/** A whole delivery for tests: writer, reader, instance, envelope and answer, each part replaceable. @module */
+/**
+ * Builds a complete delivery for tests, and exposes each of its parts so that a test can replace it.
+ * @module
+ */
 import { typ, type DeliveryClaims, type DeliveryResponse, type Envelope, type PublicJwk } from '@letterlock/protocol';
 import { hash43, randomIdentifier } from '../bytes.ts';
 import { sealDeliverySlot, signDelivery, type DeliveryToOpen } from '../delivery.ts';
@@ -26,13 +29,13 @@ export interface DeliveredOptions {
   readonly nonce?: string;
 }
 
-/** Everything that is needed to open, and everything that made it. */
-export async function deliver(o: DeliveredOptions = {}) {
-  const { kind = 'once', mode = 'e2e', content = Buffer.from('hunter2') } = o;
-  const writer = generateSigningKey(o.signing);
+/** Creates a valid delivery, and returns it together with all keys and values that were used to build it. */
+export async function deliver(options: DeliveredOptions = {}) {
+  const { kind = 'once', mode = 'e2e', content = Buffer.from('hunter2') } = options;
+  const writer = generateSigningKey(options.signing);
   const instance = generateSigningKey();
   const reader = generateSigningKey();
-  const encryption = generateOpeningKey(o.opening);
+  const encryption = generateOpeningKey(options.opening);
   const deliveryKey = generateOpeningKey();
   const sealed = await sealEnvelope({
     header: headerOf(kind, mode, reader.thumbprint),
@@ -58,7 +61,7 @@ export async function deliver(o: DeliveredOptions = {}) {
     eh: sealed.eh,
     id: sealed.header.id,
     kid: reader.thumbprint,
-    ...(o.nonce === undefined ? {} : { nonce: o.nonce }),
+    ...(options.nonce === undefined ? {} : { nonce: options.nonce }),
     ph: read.ph,
     st: kind === 'kv' ? 'READ' : 'CLAIMED',
   };
@@ -66,7 +69,7 @@ export async function deliver(o: DeliveredOptions = {}) {
     answer: answerOf(sealed.envelope, { dslot, dlv: signDelivery(instance, claims), wkey: publicOf(writer).jwk }),
     expected: {
       ...(kind === 'kv' ? { path: sealed.header.path } : { id: sealed.header.id, cid }),
-      ...(o.nonce === undefined ? {} : { nonce: o.nonce }),
+      ...(options.nonce === undefined ? {} : { nonce: options.nonce }),
       ...(mode === 'svc' ? { selector } : {}),
       readerId: reader.thumbprint,
       sentBodyHashes: [bodyHash],
@@ -79,7 +82,7 @@ export async function deliver(o: DeliveredOptions = {}) {
 }
 export type Delivered = Awaited<ReturnType<typeof deliver>>;
 
-/** The answer that carries an envelope without its slots. */
+/** Builds the service's response for an envelope, which omits the envelope's own slots. */
 export function answerOf(
   envelope: Envelope,
   rest: Pick<DeliveryResponse, 'dslot' | 'dlv'> & { readonly wkey: PublicJwk },
@@ -88,7 +91,7 @@ export function answerOf(
   return { v: 1, hdr, payload, sig, ...rest, wkey: { ...rest.wkey } };
 }
 
-/** A header for one reader. */
+/** Builds an envelope header for one reader. */
 export function headerOf(kind: 'once' | 'kv', mode: 'e2e' | 'svc', readerId: string): EnvelopeToSeal {
   return {
     kind,

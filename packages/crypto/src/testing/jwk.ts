@@ -1,9 +1,12 @@
-/** Parts of the examples in standards: keys with more members than ours, compact objects of other types. @module */
+/**
+ * Helpers for using the example keys and signatures in RFCs, whose formats are less strict than ours.
+ * @module
+ */
 import { createPrivateKey, type KeyObject } from 'node:crypto';
 
 const publicMembers = new Set(['kty', 'crv', 'x', 'y', 'n', 'e', 'k']);
 
-/** Only the members that a public key (or, for its refusal, a symmetric one) consists of. */
+/** Returns only the public members of a JWK. It also retains `k`, so that tests can reject symmetric keys. */
 export function publicMembersOf(key: Readonly<Record<string, string>>): Record<string, string> {
   return Object.fromEntries(Object.entries(key).filter(([name]) => publicMembers.has(name)));
 }
@@ -12,7 +15,7 @@ export function privateKeyOf(key: Readonly<Record<string, string>>): KeyObject {
   return createPrivateKey({ key: { ...key }, format: 'jwk' });
 }
 
-/** The bytes that a compact JWS signs. */
+/** Returns the bytes that a compact JWS signs. */
 export function signatureInput(compact: string): Buffer {
   return Buffer.from(compact.slice(0, compact.lastIndexOf('.')), 'latin1');
 }

@@ -1,7 +1,13 @@
-/** What a test expects of a refusal. @module */
+/**
+ * A test helper for calls that are expected to fail.
+ * @module
+ */
 import { isProblemError, type ProblemError } from '@letterlock/protocol';
 
-/** The ProblemError that a call throws or rejects with. @throws Error if it does neither, or throws something else. */
+/**
+ * Returns the ProblemError that a call throws or rejects with.
+ * @throws If the call succeeds or throws any other error.
+ */
 export async function refusalOf(call: () => unknown): Promise<ProblemError> {
   let result: unknown;
   try {
@@ -10,5 +16,5 @@ export async function refusalOf(call: () => unknown): Promise<ProblemError> {
     if (isProblemError(error)) return error;
     throw error;
   }
-  throw new Error(`Nothing was refused: got ${typeof result}`);
+  throw new Error(`Expected the call to fail, but it returned ${typeof result}`);
 }

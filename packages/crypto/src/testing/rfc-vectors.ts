@@ -1,4 +1,7 @@
-/** Reads the vectors of published standards, kept in vectors/rfc at the repository's root. @module */
+/**
+ * Loads RFC test vectors from the repository's vectors/rfc folder.
+ * @module
+ */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
@@ -7,7 +10,7 @@ export interface SignatureVector {
   readonly key?: Readonly<Record<string, string>>;
   readonly compact: string;
   readonly payload: string;
-  /** Why our allow-list does not take it; absent where it does. */
+  /** Why our algorithm allowlist rejects this vector. Absent if it is accepted. */
   readonly refused?: string;
 }
 
@@ -22,7 +25,7 @@ export interface EncryptionVector {
 
 const folder = join(import.meta.dirname, '../../../../vectors/rfc');
 
-/** One vector file, by the name of its standard. */
+/** Loads the vectors of one RFC by name, such as `rfc7515`. */
 export function rfcVectors(name: string): unknown {
   return JSON.parse(readFileSync(join(folder, `${name}.json`), 'utf8'));
 }

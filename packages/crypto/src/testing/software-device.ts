@@ -1,4 +1,7 @@
-/** A device in software: the same operations as a smart card's, with the one RSA step that every card has. @module */
+/**
+ * Simulates a smart card in software. Like a real card, it performs only the raw RSA operation for decryption.
+ * @module
+ */
 import { constants, createPublicKey, diffieHellman, privateDecrypt } from 'node:crypto';
 import type { OpeningDevice, SigningDevice } from '../key-device.ts';
 import { signBytes } from '../jws.ts';
@@ -6,12 +9,15 @@ import { openingKeyOf, openingKeyOn, signingKeyOn, type OpeningKey, type Signing
 import { removeOaepPadding } from '../oaep.ts';
 import { SecretBytes } from '../secret-bytes.ts';
 
-/** How often the device was asked for anything. */
+/** The number of operations that the device has performed. */
 export interface Counted {
   calls: number;
 }
 
-/** The key pair of a signing key, its private half behind a device. @param change - what the device does differently */
+/**
+ * Puts a signing key's private key on a simulated device.
+ * @param change - Replacements for the device's operations.
+ */
 export function onDevice(
   software: SigningKey,
   change: Partial<SigningDevice & OpeningDevice> = {},

@@ -1,4 +1,7 @@
-/** Runs one file of project Wycheproof's vectors, which `make wycheproof` fetches. @module */
+/**
+ * Runs the test vectors of Project Wycheproof, which `make wycheproof` downloads.
+ * @module
+ */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from '@jest/globals';
@@ -18,28 +21,34 @@ interface WycheproofFile {
 }
 
 export interface WycheproofRun {
-  /** Name without `.json`. */
+  /** The name of the vector file, without `.json`. */
   readonly file: string;
   readonly schema: string;
   readonly flags: readonly string[];
-  /** Whether we accept the vector: a result that it names must be right, or this throws. Refusing is false or any error. */
+  /**
+   * Runs a vector and returns whether our code accepts it. An error counts as a rejection, except that a wrong result
+   * from `sameBytes` fails the test.
+   */
   readonly accepts: (vector: WycheproofTest, group: WycheproofGroup) => boolean | Promise<boolean>;
-  /** Whether our policy takes what Wycheproof calls valid or acceptable; undefined: either is right. Default: takes it if valid. */
+  /**
+   * Returns whether our policy should accept a vector that Wycheproof marks valid or acceptable, or undefined if either
+   * outcome is fine. By default, valid vectors must be accepted.
+   */
   readonly takes?: (vector: WycheproofTest, group: WycheproofGroup) => boolean | undefined;
 }
 
-/** Thrown when a vector was accepted and gave another result than it names: always a failure, never a refusal. */
+/** Thrown when an accepted vector produces the wrong result. This is always a test failure, never a rejection. */
 class WrongResult extends Error {
   override readonly name = 'WrongResult';
 }
 
 /** Compares a computed result with the vector's. */
 export function sameBytes(computed: Uint8Array, expected: Uint8Array): true {
-  if (Buffer.compare(computed, expected) !== 0) throw new WrongResult('The result is not that of the vector');
+  if (Buffer.compare(computed, expected) !== 0) throw new WrongResult('The result does not match the vector');
   return true;
 }
 
-/** A member that holds hexadecimal bytes. */
+/** Decodes a hexadecimal member of a vector or group. */
 export function bytesOf(source: Readonly<Record<string, unknown>>, member: string): Buffer {
   const value = source[member];
   if (typeof value !== 'string' || !/^(?:[0-9a-f]{2})*$/i.test(value))
@@ -47,7 +56,7 @@ export function bytesOf(source: Readonly<Record<string, unknown>>, member: strin
   return Buffer.from(value, 'hex');
 }
 
-/** Declares the test of one file. */
+/** Defines the test for one vector file. */
 export function runWycheproof(run: WycheproofRun): void {
   test(`Wycheproof ${run.file}`, async () => {
     const file = readVectors(run.file);
@@ -61,7 +70,7 @@ export function runWycheproof(run: WycheproofRun): void {
         if (unknown.length > 0) mismatches.push(`${name} has unknown flags ${unknown.join(', ')}`);
         vectors += 1;
         const accepted = await isAccepted(run, vector, group);
-        const wanted = wantedOf(run, vector, group);
+        const wanted = expectedOutcome(run, vector, group);
         if (wanted !== undefined && accepted !== wanted) {
           mismatches.push(`${name} (${vector.result}) is ${accepted ? 'accepted' : 'refused'}`);
         }
@@ -72,7 +81,7 @@ export function runWycheproof(run: WycheproofRun): void {
   }, 120_000);
 }
 
-function wantedOf(run: WycheproofRun, vector: WycheproofTest, group: WycheproofGroup): boolean | undefined {
+function expectedOutcome(run: WycheproofRun, vector: WycheproofTest, group: WycheproofGroup): boolean | undefined {
   if (vector.result === 'invalid') return false;
   return run.takes === undefined ? vector.result === 'valid' || undefined : run.takes(vector, group);
 }
@@ -90,6 +99,7 @@ async function isAccepted(run: WycheproofRun, vector: WycheproofTest, group: Wyc
 
 function readVectors(name: string): WycheproofFile {
   const folder = process.env['LETTERLOCK_WYCHEPROOF'];
-  if (folder === undefined) throw new Error('Cannot run Wycheproof: it has no vectors; run make wycheproof');
+  if (folder === undefined)
+    throw new Error('Cannot run the Wycheproof tests: the vectors are missing; run make wycheproof');
   return JSON.parse(readFileSync(join(folder, `${name}.json`), 'utf8')) as WycheproofFile;
 }
