@@ -66,7 +66,7 @@ const rows: Readonly<Record<string, readonly [file: string, search: string, repl
   ],
   'a pod of another namespace reads': [`${core}/policy/binding-rules.ts`, 'workload.ns === binding.namespace &&', ''],
   'a binding selects pods of other namespaces': [
-    'packages/server/src/kube/live-bindings.ts',
+    `${core}/injection/selects-pod.ts`,
     'namespace === binding.namespace &&',
     '',
   ],
