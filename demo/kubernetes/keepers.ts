@@ -1,4 +1,4 @@
-/** The same application with a key that the service never has: a keeper, a replica that comes at night, and a look into the service's memory. @module */
+/** Moves the application to a keeper, adds a replica, and searches the service's memory for the secret. @module */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileKeyOf, idOf, withService } from '../../e2e/run/keepers.ts';
@@ -9,50 +9,43 @@ import type { Typist } from './terminal.ts';
 
 const service = 'letterlock-system';
 const binding = 'shop/orders-own';
-/** What moves the Deployment to the new binding. */
+/** The patch that moves the Deployment to the new binding. */
 const template = `{"spec":{"template":{"metadata":{"labels":{"keys":"own"},"annotations":{"letterlock.dev/binding":"orders-own"}}}}}`;
 
 export async function showKeepers(world: World, shop: Typist): Promise<void> {
   chapter(
-    'The same, and the service cannot read it',
-    'With keyHeldBy: Pod the service has no key. A keeper of the team has, and gives each new pod its own.',
+    'A secret that the service cannot read',
+    'With keyHeldBy: Pod, the team’s keeper holds the key and passes it to each pod that it has verified.',
   );
-  for (const name of ['keeper', 'me']) shop.type(`letterlock key generate --out ${name}.key`, { isDetail: true });
-  const text = readFileSync(join(import.meta.dirname, 'orders-own.yaml'), 'utf8');
-  const named = text.replace('KEEPER_ID', idOf(world, 'keeper')).replace('WRITER_ID', idOf(world, 'me'));
-  writeFileSync(join(world.folder, 'orders-own.yaml'), named);
-  shop.type('cat orders-own.yaml');
-  shop.type('kubectl apply -f orders-own.yaml');
   shop.type(
     'kubectl create namespace keepers; kubectl label namespace keepers pod-security.kubernetes.io/enforce=restricted',
-    {
-      isDetail: true,
-    },
+    { isDetail: true },
   );
-  shop.type('kubectl -n keepers create secret generic shop-keeper --from-file=keeper.key');
+  shop.type('letterlock key generate --out me.key', { isDetail: true });
   await withService(world, service, (found) => {
     const variables = { ...found, LETTERLOCK_KEY: 'me.key' };
-    shop.type(
-      `letterlock keeper manifest --binding ${binding} --namespace keepers --key-secret shop-keeper | kubectl apply -f -`,
-      { variables },
-    );
-    shop.type("until kubectl -n keepers logs deploy/letterlock-keeper | grep 'keeps it'; do sleep 1; done", {
-      isDetail: true,
-    });
+    shop.type(`letterlock keeper install shop-keeper --binding ${binding} --namespace keepers`, { variables });
+    copyKeeperKey(world);
+    const text = readFileSync(join(import.meta.dirname, 'orders-own.yaml'), 'utf8');
+    const named = text.replace('KEEPER_ID', idOf(world, 'keeper')).replace('WRITER_ID', idOf(world, 'me'));
+    writeFileSync(join(world.folder, 'orders-own.yaml'), named);
+    shop.type('cat orders-own.yaml');
+    shop.type('kubectl apply -f orders-own.yaml');
+    shop.type('kubectl -n keepers rollout status deployment/shop-keeper --timeout=120s', { seconds: 130 });
     shop.type(`letterlock secret write db --binding ${binding} --generate username:16 password:32`, { variables });
   });
   shop.type(`kubectl -n shop patch deployment orders --type merge -p '${template}'`, { isDetail: true });
   shop.type('kubectl -n shop rollout status deployment/orders --timeout=90s', { seconds: 100 });
   fact(passwords(world, 2).size === 1, 'both pods have the new password');
 
-  chapter('At night a third replica starts', 'Nobody is awake but the keeper.');
+  chapter('At night a third replica starts', 'The keeper serves it without a person’s help.');
   shop.type('kubectl -n shop scale deployment orders --replicas=3');
   shop.type('kubectl -n shop rollout status deployment/orders --timeout=90s', { seconds: 100 });
   const [password = '', ...others] = passwords(world, 3);
   fact(password.length === 32 && others.length === 0, 'it has the same password');
-  shop.type('kubectl -n keepers logs deploy/letterlock-keeper | grep passed');
+  shop.type('kubectl -n keepers logs deploy/shop-keeper | grep -i passed');
   if (!world.isOwnCluster) {
-    print('   Looking into the memory of the service takes a node of our own: leave KUBECONFIG unset for that.');
+    print('   Searching the service’s memory needs the demo’s own cluster. Leave KUBECONFIG unset to use it.');
     return;
   }
   const path = '{.status.containerStatuses[0].containerID}';
@@ -68,7 +61,13 @@ export async function showKeepers(world: World, shop: Typist): Promise<void> {
   );
 }
 
-/** Of all pods, each once. @throws Error unless there are so many pods */
+/** Copies the keeper's key to `keeper.key`, so that the demo can compute the file key that it searches for. */
+function copyKeeperKey(world: World): void {
+  const { data } = world.read('secret shop-keeper -n keepers') as { readonly data: Readonly<Record<string, string>> };
+  writeFileSync(join(world.folder, 'keeper.key'), Buffer.from(data['keeper.key']!, 'base64'), { mode: 0o600 });
+}
+
+/** Returns the distinct passwords of the pods, and throws unless there are `count` pods. */
 function passwords(world: World, count: number): ReadonlySet<string> {
   const words = '-n shop get pods -l app=orders --field-selector=status.phase=Running -o';
   const pods = world.kubectl(`${words} jsonpath={.items[?(@.metadata.labels.keys=="own")].metadata.name}`).split(' ');

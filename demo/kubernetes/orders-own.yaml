@@ -1,4 +1,4 @@
-# The same secret, and the service has no key of it. Any one of the keepers gives each new pod its own.
+# The service has no key for this secret. Any one of the keepers can pass the key to a new pod.
 apiVersion: letterlock.dev/v1alpha1
 kind: SecretBinding
 metadata:

@@ -5,6 +5,7 @@ import { readBlocks, readClusterBlocks, type Block } from '../guide/read-blocks.
 import { buildEtcd } from '../run/build-image.ts';
 import { imageVariables, pageSeconds, placeChart, runBlocks } from '../run/pages.ts';
 import type { Step } from '../run/story.ts';
+import { keepersPage } from './keepers-page.ts';
 import { leaveVault } from './leave-vault.ts';
 
 /** Both are about one installation, and lead to each other. */
@@ -66,7 +67,7 @@ export const steps: readonly Step[] = [
   step('the page for applications runs as it is written', readBlocks('docs/guide/for-applications.md')),
   leaveVault,
   step('the page for writers runs as it is written', readBlocks('docs/guide/for-writers.md')),
-  step('the page on keepers runs as it is written', readBlocks('docs/guide/keepers.md')),
+  keepersPage,
   sections('uninstalling runs as it is written', 'Uninstall'),
   nothingLeft('nothing of the service is left'),
   {

@@ -63,6 +63,10 @@ export const verbTable: Readonly<Record<string, Readonly<Record<string, VerbEntr
     'secret remove': verb('Destroy all versions of a secret or a folder', () => import('./verbs/secret-remove.ts')),
     'secret share': verb('Add readers to a secret that you can read', secretFile, 'shareSecret'),
     keep: verb('Pass the keys of bindings on to new pods', () => import('./verbs/keep.ts')),
+    'keeper install': verb(
+      'Create a keeper’s key and run the keeper in a cluster',
+      () => import('./verbs/keeper-install.ts'),
+    ),
     'keeper manifest': verb(
       'Print what runs "letterlock keep" in a cluster',
       () => import('./verbs/keeper-manifest.ts'),

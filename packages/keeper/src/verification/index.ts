@@ -2,7 +2,7 @@
 export { isKeptBy, isWriterListed } from './binding-rules.ts';
 export { ClusterWitness, type VerifiedPod, type Witness } from './cluster-witness.ts';
 export { listOf, looseOf, type Loose } from './json.ts';
-export { keeperRules, templateRights } from './keeper-rules.ts';
+export { keeperRules } from './keeper-rules.ts';
 export {
   formatPins,
   parsePins,

@@ -12,10 +12,3 @@ export const keeperRules = [
   // Every binding that selects a pod contributes to its injection, including those of other keepers.
   { apiGroups: [kubernetesGroup], resources: ['secretbindings'], verbs: ['get', 'list'] },
 ] as const;
-
-/** The permission to read templates, as one rule. */
-export const templateRights = {
-  apiGroups: ['', 'apps', 'batch'],
-  resources: ['replicationcontrollers', 'replicasets', 'controllerrevisions', 'jobs'],
-  verbs: ['get'],
-} as const;

@@ -1,0 +1,184 @@
+/** Builds the Kubernetes objects that run a keeper under the Pod Security level `restricted`. @module */
+import { createHash } from 'node:crypto';
+import type { BindingPlace } from '@letterlock/client';
+import { formatPins, keeperRules, type InjectionPins } from '@letterlock/keeper';
+import { kubernetesGroup } from '@letterlock/protocol';
+import { stringify } from 'yaml';
+
+export const keyFolder = '/key';
+export const keyFileName = 'keeper.key';
+export const settingsFileName = 'injection.json';
+export const containerName = 'keeper';
+/** A Deployment's selector is immutable, so this label must stay the only one in it. */
+export const nameLabel = 'app.kubernetes.io/name';
+
+const settingsFolder = '/settings';
+const imageUserId = 65_532;
+const healthPort = 8081;
+const rbacGroup = 'rbac.authorization.k8s.io';
+
+/** Everything that decides a keeper's manifest. */
+export interface KeeperSpec {
+  readonly name: string;
+  readonly namespace: string;
+  readonly places: readonly BindingPlace[];
+  readonly keySecret: string | undefined;
+  /** The PKCS#11 URI of the key, if it is on a card or an HSM. */
+  readonly card: string | undefined;
+  readonly image: string;
+  /** Whether the image is from an older release, whose keeper has no probes and reads no settings file. */
+  readonly isOlderImage: boolean;
+  readonly pullSecrets: readonly string[];
+  readonly replicas: number;
+  /** Whether the cluster assigns user and group ids, as OpenShift does. */
+  readonly hasAssignedUser: boolean;
+  readonly pins: InjectionPins;
+  readonly withoutTemplate: boolean;
+  readonly address: string;
+  /** The fingerprint of the service. */
+  readonly trust: string;
+}
+
+/** Returns the name of the ConfigMap with a keeper's pinned injection settings. */
+export function settingsNameOf(keeperName: string): string {
+  return `${keeperName}-settings`;
+}
+
+/** Returns the name of a keeper's Role and RoleBinding. Neither part can contain a colon, so no two keepers share it. */
+export function roleNameOf({ namespace, name }: Pick<KeeperSpec, 'namespace' | 'name'>): string {
+  return `letterlock-keeper:${namespace}:${name}`;
+}
+
+/** Returns the objects as YAML documents for `kubectl apply -f -`. */
+export function buildManifest(spec: KeeperSpec): string {
+  const { name, namespace, places, pins, replicas, isOlderImage } = spec;
+  const metadata = { name, namespace, labels: labelsOf(spec) };
+  const settings = {
+    apiVersion: 'v1',
+    kind: 'ConfigMap',
+    metadata: { ...metadata, name: settingsNameOf(name) },
+    data: { [settingsFileName]: formatPins(pins) },
+  };
+  const budget = {
+    apiVersion: 'policy/v1',
+    kind: 'PodDisruptionBudget',
+    metadata,
+    // A keeper that is not ready serves nobody, and must not block the drain of a node.
+    spec: { maxUnavailable: 1, unhealthyPodEvictionPolicy: 'AlwaysAllow', selector: selectorOf(spec) },
+  };
+  const documents = [
+    { apiVersion: 'v1', kind: 'ServiceAccount', metadata },
+    ...[...new Set(places.map((place) => place.namespace))].flatMap((tenant) => buildPermissions(spec, tenant)),
+    ...(isOlderImage ? [] : [settings]),
+    ...(replicas > 1 ? [budget] : []),
+    {
+      apiVersion: 'apps/v1',
+      kind: 'Deployment',
+      metadata,
+      spec: { replicas, selector: selectorOf(spec), template: buildPodTemplate(spec) },
+    },
+  ];
+  return documents.map((document) => stringify(document, yamlOptions)).join('---\n');
+}
+
+/** kubectl reads YAML 1.1, in which an unquoted name such as `no` is a boolean. */
+const yamlOptions = { aliasDuplicateObjects: false, version: '1.1' } as const;
+
+const labelsOf = ({ name }: KeeperSpec): object => ({ [nameLabel]: name, 'app.kubernetes.io/component': 'keeper' });
+const selectorOf = ({ name }: KeeperSpec): object => ({ matchLabels: { [nameLabel]: name } });
+
+function buildPermissions(spec: KeeperSpec, tenant: string): readonly object[] {
+  const metadata = { name: roleNameOf(spec), namespace: tenant, labels: labelsOf(spec) };
+  return [
+    { apiVersion: `${rbacGroup}/v1`, kind: 'Role', metadata, rules: keeperRules },
+    {
+      apiVersion: `${rbacGroup}/v1`,
+      kind: 'RoleBinding',
+      metadata,
+      roleRef: { apiGroup: rbacGroup, kind: 'Role', name: metadata.name },
+      subjects: [{ kind: 'ServiceAccount', name: spec.name, namespace: spec.namespace }],
+    },
+  ];
+}
+
+function buildPodTemplate(spec: KeeperSpec): object {
+  const { name, keySecret, pullSecrets, pins, hasAssignedUser, isOlderImage } = spec;
+  const annotations = {
+    // The service must never get a chance to change the pod that holds the key.
+    [`${kubernetesGroup}/inject`]: 'false',
+    // The keeper reads its settings once, so a change must replace the pods.
+    'checksum/settings': createHash('sha256').update(formatPins(pins)).digest('hex'),
+  };
+  // OpenShift refuses fixed ids. It also assigns the fsGroup through which the keeper reads its key.
+  const ids = hasAssignedUser ? {} : { runAsUser: imageUserId, runAsGroup: imageUserId, fsGroup: imageUserId };
+  return {
+    metadata: { labels: labelsOf(spec), annotations },
+    spec: {
+      serviceAccountName: name,
+      ...(pullSecrets.length === 0 ? {} : { imagePullSecrets: pullSecrets.map((secret) => ({ name: secret })) }),
+      nodeSelector: { 'kubernetes.io/os': 'linux' },
+      topologySpreadConstraints: [
+        {
+          maxSkew: 1,
+          topologyKey: 'kubernetes.io/hostname',
+          whenUnsatisfiable: 'ScheduleAnyway',
+          labelSelector: selectorOf(spec),
+        },
+      ],
+      securityContext: { runAsNonRoot: true, ...ids, seccompProfile: { type: 'RuntimeDefault' } },
+      containers: [buildContainer(spec)],
+      volumes: [
+        ...(keySecret === undefined ? [] : [{ name: 'key', secret: { secretName: keySecret, defaultMode: 0o440 } }]),
+        { name: 'state', emptyDir: { medium: 'Memory' } },
+        ...(isOlderImage ? [] : [{ name: 'settings', configMap: { name: settingsNameOf(name) } }]),
+      ],
+    },
+  };
+}
+
+function buildContainer(spec: KeeperSpec): object {
+  const { places, keySecret, card, image, pins, withoutTemplate, address, trust, isOlderImage } = spec;
+  const variables = {
+    LETTERLOCK_ADDRESS: address,
+    LETTERLOCK_KEY: card ?? `${keyFolder}/${keyFileName}`,
+    LETTERLOCK_TRUST: trust,
+    // The keeper records the versions that it has seen in its home folder.
+    HOME: '/state',
+  };
+  const newerFlags = [
+    '--injection-settings',
+    `${settingsFolder}/${settingsFileName}`,
+    '--health-port',
+    `${healthPort}`,
+  ];
+  const probes = {
+    ports: [{ name: 'health', containerPort: healthPort }],
+    startupProbe: { ...probeOf('/livez'), periodSeconds: 2, failureThreshold: 90 },
+    livenessProbe: { ...probeOf('/livez'), periodSeconds: 20 },
+    readinessProbe: { ...probeOf('/readyz'), periodSeconds: 3 },
+  };
+  return {
+    name: containerName,
+    image,
+    args: [
+      'keep',
+      ...(withoutTemplate ? ['--without-template'] : []),
+      '--binding',
+      ...places.map(({ namespace, binding }) => `${namespace}/${binding}`),
+      '--agent-image',
+      ...pins.digests,
+      ...(isOlderImage ? [] : newerFlags),
+    ],
+    env: Object.entries(variables).map(([name, value]) => ({ name, value })),
+    ...(isOlderImage ? {} : probes),
+    resources: { requests: { cpu: '10m', memory: '128Mi' }, limits: { memory: '256Mi' } },
+    securityContext: { allowPrivilegeEscalation: false, capabilities: { drop: ['ALL'] }, readOnlyRootFilesystem: true },
+    volumeMounts: [
+      ...(keySecret === undefined ? [] : [{ name: 'key', mountPath: keyFolder, readOnly: true }]),
+      { name: 'state', mountPath: '/state' },
+      ...(isOlderImage ? [] : [{ name: 'settings', mountPath: settingsFolder, readOnly: true }]),
+    ],
+  };
+}
+
+const probeOf = (path: string): object => ({ httpGet: { path, port: 'health' }, timeoutSeconds: 10 });
