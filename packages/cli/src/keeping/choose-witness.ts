@@ -82,11 +82,6 @@ export function checkDigests(digests: readonly string[]): readonly string[] {
   );
 }
 
-/** Returns the digests of the agent's image that the installed chart lists. */
-export async function installedDigests(kubectl: Kubectl): Promise<readonly string[]> {
-  return (await readInstalledPins(kubectl, [], undefined)).digests;
-}
-
 /** Reads the settings of the installed chart. Given digests are enough for a user who cannot read the chart. */
 async function readInstalledPins(
   kubectl: Kubectl,

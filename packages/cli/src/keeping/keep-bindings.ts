@@ -1,15 +1,6 @@
 /** Runs the keeper's loop for each binding, and prints its log. @module */
-import { setTimeout as sleep } from 'node:timers/promises';
-import type { BindingPlace, Keyset } from '@letterlock/client';
-import {
-  createNotListedError,
-  keepBinding,
-  listOf,
-  looseOf,
-  type KeeperHealth,
-  type PodEvent,
-  type Witness,
-} from '@letterlock/keeper';
+import type { BindingPlace } from '@letterlock/client';
+import { createNotListedError, keepBinding, type KeeperHealth, type PodEvent, type Witness } from '@letterlock/keeper';
 import { isProblemError } from '@letterlock/protocol';
 import { sentenceOf } from '../after-success.ts';
 import { registerByBinding } from '../bindings.ts';
@@ -113,30 +104,4 @@ function log(context: Context, place: BindingPlace, facts: Result, text: string)
   const at = context.now();
   if (context.output.isJson) context.output.result({ at, binding: nameBinding(place), ...facts }, []);
   else context.output.fields([formatTime(at), nameBinding(place), text]);
-}
-
-/**
- * The key of a pod that waits for a secret which opens once, and whose key only pods hold. @returns undefined for every other secret
- * @throws as the service and the cluster, AbortError
- */
-export async function podToWriteTo(
-  { output, signal }: Pick<Context, 'output' | 'signal'>,
-  { client, identity }: Pick<Connected, 'client' | 'identity'>,
-  { secret, ...place }: BindingPlace & { readonly secret: string },
-  witness: Witness,
-): Promise<Keyset | undefined> {
-  const binding = await witness.binding(place);
-  const { keyHeldBy, secrets } = looseOf(binding?.['spec']);
-  const isOnce = listOf(secrets).some(({ name, opens }) => name === secret && opens === 'Once');
-  if (binding === undefined || keyHeldBy !== 'Pod' || !isOnce) return undefined;
-  output.note(`Waits for a pod that needs ${secret}`);
-  for (;;) {
-    const requests = await client.keyRequests(place, { signal });
-    for (const request of requests.filter(({ once }) => once.includes(secret))) {
-      const refusal = await witness.verify(place, binding, request, identity.id);
-      if (!('reason' in refusal)) return request.keyset;
-      output.warn(`Passes over the pod ${request.pod.name}: ${refusal.says}.`);
-    }
-    await sleep(300, undefined, { signal });
-  }
 }

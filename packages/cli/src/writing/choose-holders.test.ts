@@ -26,6 +26,7 @@ describe('chooseHolders()', () => {
   test.each<{ name: string; known: Known; keyHeldBy?: string; ids?: readonly string[]; warning?: string }>([
     { name: 'trusts the service without any cluster', known: {} },
     { name: 'trusts the service and warns without access', known: { lookup: noAccess }, warning: 'it is forbidden' },
+    { name: 'rules out the service for a writer that waits for pods', known: { waitsForPods: true }, keyHeldBy: 'Pod' },
     { name: 'uses --to although kubectl fails', known: { named: ['c'], lookup: failed }, ids: ['c'] },
     { name: 'uses the holders in the cluster', known: { lookup: found({}) }, keyHeldBy: 'Pod', ids: ['a', 'b'] },
     { name: 'uses the service when the cluster says so', known: { lookup: heldByService }, keyHeldBy: 'Service' },

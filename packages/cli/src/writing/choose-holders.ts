@@ -47,6 +47,8 @@ export function chooseHolders(known: WriterKnowledge): ChosenHolders {
         : [`Cannot check whether ${name} still lists the keepers or readers of your previous write: ${lookup.reason}.`];
     return { keyHeldBy: stated, ids: remembered, source: 'earlier', warnings };
   }
+  // The kubectl of some distributions needs no kubeconfig file, so the verification of pods can still succeed.
+  if (lookup.outcome === 'no-cluster' && waitsForPods) return { keyHeldBy: 'Pod', source: 'cluster' };
   const isServiceAcceptable = stated === undefined && !waitsForPods;
   if (lookup.outcome === 'no-cluster' && isServiceAcceptable) return { source: 'service' };
   if (lookup.outcome === 'no-access' && isServiceAcceptable) {

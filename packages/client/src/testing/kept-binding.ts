@@ -10,6 +10,7 @@ import { agentImageDigest, injectionSettings, liveBinding, podOf, reviewedPod } 
 import {
   certificatePem,
   createSelfSignedCertificate,
+  detachPlan,
   generateSigningKey,
   hash43,
   importVerifyingKey,
@@ -43,6 +44,8 @@ export interface KeptPod extends Disposable {
   readonly read: (secret: string, ver?: number) => Promise<string>;
   /** What opens once, which was written to it. */
   readonly open: () => Promise<string>;
+  /** Returns the signed plan that arrived with the secret that `open` opened, if there was one. */
+  readonly attachedPlan: () => string | undefined;
 }
 
 export class KeptBinding implements AsyncDisposable {
@@ -150,6 +153,7 @@ export class KeptBinding implements AsyncDisposable {
       rpc.close();
     };
     this.#ends.push(end);
+    let attachedPlan: string | undefined;
     return {
       name,
       uid,
@@ -174,9 +178,11 @@ export class KeptBinding implements AsyncDisposable {
         };
         const options = { rpc, trust, identity, selector, namespace, signal: over.signal };
         const { content } = await askForDelivery('Open', request, { id, cid, sentBodyHashes }, options);
+        attachedPlan = detachPlan(content.expose()).jws;
         const { values } = decodeValues(content.expose());
         return Buffer.from(values.get(secretKey)!.expose()).toString();
       },
+      attachedPlan: () => attachedPlan,
       [Symbol.dispose]: end,
     };
   }
