@@ -1,4 +1,7 @@
-/** Deliveries: what a reader accepts, and each single thing that it must refuse. @module */
+/**
+ * Tests which deliveries a reader accepts, and each defect that it must reject.
+ * @module
+ */
 import { describe, expect, test } from '@jest/globals';
 import { canonicalize, typ, type DeliveryClaims, type DeliveryResponse } from '@letterlock/protocol';
 import { hash43, randomIdentifier } from './bytes.ts';
@@ -39,7 +42,7 @@ interface Change {
   readonly encryptionKeys?: readonly OpeningKey[];
 }
 
-/** Opens with one part of the answer, the expectation or the keys changed. */
+/** Opens a delivery after changing part of the response, the expected values or the keys. */
 function openWith(base: Delivered, change: Change) {
   const claims = withoutAbsent({ ...base.claims, ...change.claims }) as unknown as DeliveryClaims;
   const { answer, expected, ...keys } = base.toOpen;
@@ -54,7 +57,7 @@ function openWith(base: Delivered, change: Change) {
 const withoutAbsent = (value: object): object =>
   Object.fromEntries(Object.entries(value).filter(([, member]) => member !== undefined));
 
-/** A delivery slot of another content, with the delivery signed over it. */
+/** Replaces the content of the delivery slot, and updates the slot hash that the delivery signs. */
 async function otherSlot(base: Delivered, content: 'slot' | 'fk', plaintext: Uint8Array | string, eh = base.sealed.eh) {
   const dslot = await sealDeliverySlot({ to: publicOfOpening(base.deliveryKey), eh, content, plaintext });
   return { answer: { dslot }, claims: { ds: hash43(dslot) } };
@@ -75,7 +78,7 @@ describe('openDelivery()', () => {
     { name: 'a binding', signing: 'P-256', opening: 'P-256', mode: 'svc', kind: 'once' },
     { name: 'a secret', signing: 'P-256', opening: 'P-256', mode: 'e2e', kind: 'kv' },
     { name: 'a secret of a binding', signing: 'P-256', opening: 'P-256', mode: 'svc', kind: 'kv' },
-  ])('gives back what was sealed: $name', async ({ signing, opening, mode, kind }) => {
+  ])('returns the original content for $name', async ({ signing, opening, mode, kind }) => {
     const delivered = await deliver({ signing, opening, mode, kind });
     const opened = await openDelivery(delivered.toOpen);
     expect(Buffer.from(opened.content.expose()).toString()).toBe('hunter2');
@@ -84,7 +87,7 @@ describe('openDelivery()', () => {
     expect(opened.writer.thumbprint).toBe(delivered.writer.thumbprint);
   });
 
-  test('opens to the registered encryption key where the request named no rpk', async () => {
+  test('uses the registered encryption key when the request had no rpk', async () => {
     const dslot = await sealDeliverySlot({
       to: publicOfOpening(once.encryption),
       eh: once.sealed.eh,
@@ -99,18 +102,18 @@ describe('openDelivery()', () => {
     expect(opened.content.lengthBytes).toBe(7);
   });
 
-  test('opens with an older encryption key', async () => {
+  test('decrypts with a previous encryption key', async () => {
     const opened = await openWith(once, { encryptionKeys: [generateOpeningKey(), once.encryption] });
     expect(opened.content.lengthBytes).toBe(7);
   });
 
-  test('accepts every delivery of the claim when all were the reader’s own requests', async () => {
+  test('accepts redeliveries when the reader sent all of the requests', async () => {
     const hashes = ['1', '2', '3'].map((body) => hash43(body));
     const opened = await openWith(once, { claims: { bhs: hashes, n: 3 }, expected: { sentBodyHashes: hashes } });
     expect(opened.delivery.n).toBe(3);
   });
 
-  test('throws a caller its bug: neither or both of id and path', async () => {
+  test('throws unless exactly one of id and path is given', async () => {
     await expect(openWith(once, { expected: { id: undefined } })).rejects.toThrow('need either the id or the path');
     await expect(openWith(once, { expected: { path: 'a' } })).rejects.toThrow('need either the id or the path');
   });
@@ -154,7 +157,7 @@ describe('openDelivery()', () => {
     },
     // What was asked for
     {
-      name: 'another id than asked for',
+      name: 'a different ID from the requested one',
       change: { expected: { id: randomIdentifier() } },
       reason: 'delivery_other_item',
     },
@@ -170,7 +173,7 @@ describe('openDelivery()', () => {
       reason: 'delivery_other_item',
     },
     {
-      name: 'another path than asked for',
+      name: 'a different path from the requested one',
       base: kv,
       change: { expected: { path: 'team-a/db/other' } },
       reason: 'delivery_other_item',
@@ -228,7 +231,7 @@ describe('openDelivery()', () => {
     { name: 'a delivery of another payload', change: { claims: { ph: hash43('x') } }, reason: 'delivery_other_item' },
     { name: 'a delivery of another slot', change: { claims: { ds: hash43('x') } }, reason: 'delivery_slot_hash' },
     {
-      name: 'another slot than signed',
+      name: 'a slot that differs from the signed one',
       change: { answer: { dslot: other.toOpen.answer.dslot } },
       reason: 'delivery_slot_hash',
     },
@@ -261,7 +264,7 @@ describe('openDelivery()', () => {
       change: { claims: { cid: nonce.slice(0, 21).concat('A') }, expected: { cid: nonce.slice(0, 21).concat('A') } },
       reason: 'delivery_form',
     },
-    // The slots and what they open: one refusal
+    // The slots and their contents, which all fail with the same error
     {
       name: 'a slot for another key',
       change: { deliveryKey: generateOpeningKey() },
@@ -273,12 +276,12 @@ describe('openDelivery()', () => {
       reason: 'envelope_integrity',
     },
     {
-      name: 'a file key where the slot was due',
+      name: 'a file key where a slot is expected',
       change: () => otherSlot(once, 'fk', fileKey),
       reason: 'envelope_integrity',
     },
     {
-      name: 'a slot where the file key was due',
+      name: 'a slot where a file key is expected',
       base: svc,
       change: () => otherSlot(svc, 'slot', svc.sealed.envelope.slots[0]!),
       reason: 'envelope_integrity',
@@ -311,20 +314,20 @@ describe('openDelivery()', () => {
       reason: 'envelope_integrity',
     },
     { name: 'no encryption key', change: { encryptionKeys: [] }, reason: 'envelope_integrity' },
-  ])('refuses $name', async ({ base = once, change, reason, code = 'bad_envelope' }) => {
+  ])('rejects $name', async ({ base = once, change, reason, code = 'bad_envelope' }) => {
     const changed = typeof change === 'function' ? await change() : change;
     const refusal = await refusalOf(() => openWith(base, changed));
     expect(refusal).toMatchObject({ code, reason });
-    // One text for every failure of the envelope.
+    // Every envelope failure has the same message.
     const words = code === 'bad_envelope' ? 'The envelope is not acceptable' : refusal.message;
     expect(refusal).toMatchObject({ message: words, members: {} });
   });
 
-  test('the unchanged case opens, so that each row above fails for its own reason', async () => {
+  test('accepts the unmodified deliveries that the rejection cases are based on', async () => {
     for (const base of [once, svc, kv]) expect((await openWith(base, {})).content.lengthBytes).toBe(7);
   });
 
-  test('asks about the writer after the signature holds, and about nobody else', async () => {
+  test('calls isWriterAllowed only after the signature is verified', async () => {
     const asked: string[] = [];
     const isWriterAllowed = (wrt: string): boolean => asked.push(wrt) > 0;
     await openWith(once, { expected: { isWriterAllowed } });
@@ -349,9 +352,9 @@ describe('openDelivery()', () => {
   });
 });
 
-describe('two file keys, one payload', () => {
+describe('key commitment', () => {
   test('a writer cannot make one envelope open to two contents', async () => {
-    // The payload opens under a second key as well (it is made for it), but the header commits to the first.
+    // This payload is encrypted with a second file key, but the header commits to the first.
     const { toOpen, sealed, writer, instance, deliveryKey, encryption, claims, reader } = await deliver();
     const second = SecretBytes.random(32);
     const payload = sealPayload({ content: Buffer.from('other'), fileKey: second, eh: sealed.eh });
@@ -382,7 +385,7 @@ describe('two file keys, one payload', () => {
 });
 
 describe('the inner slot', () => {
-  /** The writer signs an envelope whose slot was made with another header or for another content. */
+  /** Builds a delivery in which the writer signed a slot with a different header or content. */
   async function withOwnSlot(header: { readonly eh: string }, plaintext: (fileKey: Uint8Array) => Uint8Array) {
     const { toOpen, sealed, writer, instance, deliveryKey, encryption, claims } = await deliver();
     const original = await openJwe(sealed.envelope.slots[0]!, { typ: typ.slot, key: encryption });
@@ -400,7 +403,7 @@ describe('the inner slot', () => {
     return { ...toOpen, answer: { ...toOpen.answer, sig, dslot, dlv } };
   }
 
-  test('may be made again by its writer', async () => {
+  test('is accepted when the writer has recreated and signed it', async () => {
     const toOpen = await withOwnSlot({ eh: 'own' }, (key) => key);
     expect((await openDelivery(toOpen)).content.lengthBytes).toBe(7);
   });
@@ -409,14 +412,14 @@ describe('the inner slot', () => {
     { name: 'carries another header’s hash', eh: hash43('x'), plaintext: (key: Uint8Array) => key },
     { name: 'holds a longer key', eh: 'own', plaintext: (key: Uint8Array) => Buffer.concat([key, Buffer.alloc(1)]) },
     { name: 'holds another key', eh: 'own', plaintext: () => fileKey },
-  ])('is refused where it $name', async ({ eh, plaintext }) => {
+  ])('is rejected when it $name', async ({ eh, plaintext }) => {
     const toOpen = await withOwnSlot({ eh }, plaintext);
     await expect(refusalOf(() => openDelivery(toOpen))).resolves.toMatchObject({ reason: 'envelope_integrity' });
   });
 });
 
-describe('a squatter on an encryption key', () => {
-  test('is no recipient, although its keyset carries the victim’s key', async () => {
+describe("an identity that claims someone else's encryption key", () => {
+  test('is not accepted as a recipient', async () => {
     const { toOpen, instance, claims, encryption } = once;
     const squatter = generateSigningKey();
     const keyset = verifyKeyset(
@@ -436,8 +439,8 @@ describe('a squatter on an encryption key', () => {
   });
 });
 
-describe('a break-glass reader beside the workloads', () => {
-  test('opens its own slot behind that of the binding', async () => {
+describe('a break-glass reader in an envelope for workloads', () => {
+  test("can decrypt its own slot but not the binding's", async () => {
     const [writer, reader, instance] = [generateSigningKey(), generateSigningKey(), generateSigningKey()];
     const [bindingKey, encryption, deliveryKey] = [generateOpeningKey(), generateOpeningKey(), generateOpeningKey()];
     const sealed = await sealEnvelope({
@@ -477,7 +480,7 @@ describe('a break-glass reader beside the workloads', () => {
   });
 });
 
-test('a delivery slot names its content in its authenticated header', async () => {
+test('a delivery slot is rejected if the content type in its header is changed', async () => {
   const dslot = await sealDeliverySlot({
     to: publicOfOpening(once.deliveryKey),
     eh: once.sealed.eh,

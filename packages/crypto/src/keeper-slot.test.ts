@@ -1,4 +1,7 @@
-/** Keys that a keeper passes on: what a pod accepts, and each single lie of a service that it must refuse. @module */
+/**
+ * Tests which keys a pod accepts from a keeper, and each forgery by the service that it must reject.
+ * @module
+ */
 import { describe, expect, test } from '@jest/globals';
 import {
   canonicalBytes,
@@ -23,18 +26,18 @@ const path = 'k8s/team-a/app/db';
 const writer = generateSigningKey();
 const instance = generateSigningKey();
 
-const makeParty = () => {
+const createParty = () => {
   const sig = generateSigningKey();
   const enc = generateOpeningKey();
   return { sig, enc, id: sig.thumbprint, keyset: { id: sig.thumbprint, enc: publicOfOpening(enc) } };
 };
-type Party = ReturnType<typeof makeParty>;
-const keeper = makeParty();
-const pod = makeParty();
-const otherPod = makeParty();
-const strangeKeeper = makeParty();
+type Party = ReturnType<typeof createParty>;
+const keeper = createParty();
+const pod = createParty();
+const otherPod = createParty();
+const strangeKeeper = createParty();
 
-/** A version as a writer makes it for keepers. */
+/** Creates a secret version that is encrypted to the given keepers. */
 const versionFor = (ver: number, keepers: readonly Party[] = [keeper]) =>
   sealEnvelope({
     header: {
@@ -52,7 +55,7 @@ const versionFor = (ver: number, keepers: readonly Party[] = [keeper]) =>
   });
 type Version = Awaited<ReturnType<typeof versionFor>>;
 
-/** The answer of a service to a reader, honest or not, for what `content` and `plaintext` are. */
+/** Builds the service's response to a reader, with any `content` and `plaintext`, whether valid or forged. */
 async function deliver(
   { envelope, header, eh }: Version,
   reader: Party,
@@ -82,7 +85,7 @@ async function deliver(
 
 const ownSlot = ({ slots }: Envelope, index = 0): string => slots[index]!;
 
-/** What a keeper passes on to a pod of a version that it has read. */
+/** Reads a version as a keeper, and returns the keeper's slot for a pod. */
 async function passOn(version: Version, to: Party = pod, by: Party = keeper, index = 0): Promise<string> {
   const opened = await openDeliveredKey(await deliver(version, by, 'slot', ownSlot(version.envelope, index)));
   using fileKey = opened.fileKey;
@@ -94,14 +97,14 @@ const first = await versionFor(1);
 const second = await versionFor(2);
 
 describe('a key that a keeper passes on', () => {
-  test('opens the version for the pod', async () => {
+  test('lets the pod decrypt the version', async () => {
     const toOpen = await deliver(first, pod, 'kslot', await passOn(first), { selector });
     const { content, header } = await openDelivery(toOpen);
     expect(Buffer.from(content.expose()).toString()).toBe('version 1');
     expect(header.bnd).toBe(binding);
   });
 
-  test('opens it by any of several keepers, and where the pod was told whom to believe', async () => {
+  test('works with any of several keepers when the pod trusts that keeper', async () => {
     const version = await versionFor(3, [strangeKeeper, keeper]);
     const expected = { selector, keepers: [keeper.id] };
     const toOpen = await deliver(version, pod, 'kslot', await passOn(version, pod, keeper, 1), expected);
@@ -114,29 +117,29 @@ describe('a key that a keeper passes on', () => {
     expected?: Partial<ExpectedDelivery>;
     reason: string;
   }>([
-    { name: 'to another pod', slot: () => passOn(first, otherPod), reason: 'slot_for_other_reader' },
+    { name: 'it is for a different pod', slot: () => passOn(first, otherPod), reason: 'slot_for_other_reader' },
     {
-      name: 'by somebody whom the writer did not name',
+      name: 'the writer did not name the keeper',
       slot: async () => {
         const version = await versionFor(1, [strangeKeeper]);
         return passOn(version, pod, strangeKeeper);
       },
       reason: 'keeper_not_named',
     },
-    { name: 'of another version', slot: () => passOn(second), reason: 'slot_header' },
+    { name: 'it is for a different version', slot: () => passOn(second), reason: 'slot_header' },
     {
-      name: 'by one whom the pod was not told to believe',
+      name: 'the pod does not trust the keeper',
       slot: () => passOn(first),
       expected: { keepers: [strangeKeeper.id] },
       reason: 'keeper_not_believed',
     },
     {
-      name: 'under the name of a keeper, signed by the service',
+      name: "the service signed it in the keeper's name",
       slot: async () => resigned(await passOn(first), instance),
       reason: 'signature_invalid',
     },
     {
-      name: 'whose statement names another version than its slot',
+      name: 'the statement and its slot name different versions',
       slot: async () => {
         const { slot } = readKeeperSlot(await passOn(first));
         const claims = { at: 1, eh: second.eh, kid: pod.id, sig: { ...keeper.sig.jwk }, slot };
@@ -145,7 +148,7 @@ describe('a key that a keeper passes on', () => {
       reason: 'slot_header',
     },
     {
-      name: 'that is not the key of the version',
+      name: 'it is the wrong file key',
       slot: () =>
         sealKeeperSlot({
           fileKey: SecretBytes.random(32),
@@ -156,14 +159,14 @@ describe('a key that a keeper passes on', () => {
         }),
       reason: 'envelope_integrity',
     },
-  ])('is refused $name', async ({ slot, expected = {}, reason }) => {
+  ])('is rejected when $name', async ({ slot, expected = {}, reason }) => {
     const toOpen = await deliver(first, pod, 'kslot', await slot(), { selector, ...expected });
     const refusal: unknown = await openDelivery(toOpen).catch((error: unknown) => error);
     expect(refusal).toMatchObject({ code: 'bad_envelope', reason: 'envelope_integrity' });
     expect(innermostReason(refusal)).toBe(reason);
   });
 
-  test('is the only way to a pod that was told whom to believe', async () => {
+  test('is the only way to deliver to a pod that has trusted keepers', async () => {
     const own = await versionFor(1, [pod]);
     const expected = { selector, keepers: [keeper.id] };
     const direct = await deliver(own, pod, 'slot', ownSlot(own.envelope), expected);
@@ -173,14 +176,14 @@ describe('a key that a keeper passes on', () => {
     await expect(openDelivery(opened)).rejects.toMatchObject({ reason: 'envelope_integrity' });
   });
 
-  test('is not taken by who is no pod', async () => {
+  test('is rejected by a reader that is not a pod', async () => {
     const toOpen = await deliver(first, pod, 'kslot', await passOn(first));
     await expect(openDelivery(toOpen)).rejects.toMatchObject({ reason: 'envelope_recipient' });
   });
 });
 
 describe('openDeliveredKey()', () => {
-  test('refuses a key that the writer has not committed to: another one would open the payload for others', async () => {
+  test('rejects a file key that the header does not commit to', async () => {
     const header = canonicalBytes({ ...first.header, kc: second.header.kc, rcp: [...first.header.rcp] });
     const eh = hash43(header);
     using fileKey = SecretBytes.random(32);
@@ -195,7 +198,7 @@ describe('openDeliveredKey()', () => {
   });
 });
 
-/** The statement of a keeper with the signature of somebody else. */
+/** Replaces the signature of a keeper's statement with one from a different key. */
 function resigned(jws: string, by: SigningKey): string {
   const { envelopeHash } = readKeeperSlot(jws);
   const foreign = sealKeeperSlot({
