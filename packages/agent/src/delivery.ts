@@ -178,7 +178,7 @@ export class Delivery {
     // It is awaited after the loop. Until then, a failure must not count as an unhandled rejection.
     watching.catch(() => undefined);
     try {
-      while (!state.isOver) {
+      while (!state.isOver && !both.aborted) {
         await wake.promise;
         wake = Promise.withResolvers<void>();
         if (state.isListing || state.isOver) continue;
