@@ -45,9 +45,11 @@ export class KeeperPresence {
 }
 
 /**
- * Deletes the records of keepers that had stopped polling by the given time.
+ * Deletes the records of keepers that have stopped polling. Does nothing while the clock is in doubt.
  * @throws 'unavailable'
  */
-export function deleteStoppedKeepers(place: SealedStore, atSeconds: number): Promise<void> {
-  return sightings.deleteWhere(place, ({ at }) => atSeconds - at > runningSeconds);
+export async function deleteStoppedKeepers(place: SealedStore & { readonly clock: Clock }): Promise<void> {
+  const certainSeconds = place.clock.certainSeconds();
+  if (certainSeconds !== undefined)
+    await sightings.deleteWhere(place, ({ at }) => certainSeconds - at > runningSeconds);
 }

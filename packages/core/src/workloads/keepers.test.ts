@@ -391,11 +391,11 @@ test('a keeper counts as running on every replica for 30 seconds, with one write
   }
   expect((await readRevision()) - before).toBe(2);
   world.clock.advance(30);
-  await deleteStoppedKeepers(world, world.clock.nowSeconds());
+  await deleteStoppedKeepers(world);
   expect(await isRunning()).toBe(true);
   world.clock.advance(1);
   expect(await isRunning()).toBe(false);
-  await deleteStoppedKeepers(world, world.clock.nowSeconds());
+  await deleteStoppedKeepers(world);
   expect((await readRevision()) - before).toBe(3);
 });
 

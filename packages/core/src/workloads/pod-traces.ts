@@ -9,7 +9,6 @@ import { planRequests, storedPlans } from '../envelopes/plan-record.ts';
 import type { ReadPermission } from '../policy/permitted.ts';
 import type { SealedStore } from '../store/index.ts';
 import { agentProblems } from './agent-problems.ts';
-import { deleteStoppedKeepers } from './keeper-presence.ts';
 import { chains, issuedKeys, workloadRows, type ChainRecord } from './workload-record.ts';
 
 /** Operations of one transaction; etcd takes 128. */
@@ -78,5 +77,4 @@ export async function deleteLeftTraces(
     if (!o.podUids.has(value.uid) && (await workloadRows.read(place, value)).value === undefined) left.add(value.uid);
   }
   for (const podUid of left) await deleteTraces(place, podUid);
-  await deleteStoppedKeepers(place, o.beforeSeconds);
 }

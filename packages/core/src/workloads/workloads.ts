@@ -28,6 +28,7 @@ import type { Directory } from '../proof/index.ts';
 import type { Compare } from '../store/index.ts';
 import { admitAgent, denied, requireAgentKey, reviewAgentToken, settling, type AgentAdmission } from './admit-agent.ts';
 import { storeAgentProblem } from './agent-problems.ts';
+import { deleteStoppedKeepers } from './keeper-presence.ts';
 import { isAgentPresent, isReplaced, mayBeReplaced, readLivePod } from './live-pod.ts';
 import { deletedAtOnce, deleteTraces, deleteLeftTraces, keepChain, keepMissingKeys } from './pod-traces.ts';
 import { forgetTurns, takeTurn, type RestartPorts } from './restart-turns.ts';
@@ -146,6 +147,7 @@ export class Workloads {
     }
     await deleteLeftTraces(this.#options, { podUids, beforeSeconds: listedAtSeconds });
     await forgetTurns(this.#options);
+    await deleteStoppedKeepers(this.#options);
   }
 
   /** Looks again at starts for which a second key came: still the pod's present one means that somebody has its token. @throws 'unavailable' */
