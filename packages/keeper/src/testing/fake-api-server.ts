@@ -91,11 +91,16 @@ export class FakeApiServer {
   readonly #bindings = new Map<string, Named>();
   #template: object = makePod();
 
-  /** Stores a SecretBinding. It gets a uid, a generation and a secret `db` unless it has its own. */
+  /** Stores a SecretBinding. It gets the API server's metadata and a secret `db` unless it has its own. */
   putBinding(binding: Named & { readonly spec?: object }): void {
     const { namespace, name } = binding.metadata;
     const stored = {
-      metadata: { uid: `uid-of-${name}`, generation: 1, ...binding.metadata },
+      metadata: {
+        uid: `uid-of-${name}`,
+        generation: 1,
+        creationTimestamp: '2026-01-01T00:00:00Z',
+        ...binding.metadata,
+      },
       spec: { secrets: [{ name: 'db', keys: ['password'] }], ...binding.spec },
     };
     this.#bindings.set(`${namespace}/${name}`, stored);
