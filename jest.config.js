@@ -10,7 +10,9 @@ const config = {
     '<rootDir>/packages',
     '<rootDir>/tools',
     '<rootDir>/bench',
-    ...['attacks', 'guide', 'replicas', 'faults', 'cluster', 'run', 'upgrade'].map((name) => `<rootDir>/e2e/${name}`),
+    ...['attacks', 'guide', 'liar', 'replicas', 'faults', 'cluster', 'run', 'upgrade'].map(
+      (name) => `<rootDir>/e2e/${name}`,
+    ),
   ],
   testMatch: ['**/*.test.ts'],
   testPathIgnorePatterns: ['/node_modules/', '/dist/', '\\.wycheproof\\.test\\.ts$'],

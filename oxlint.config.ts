@@ -177,6 +177,8 @@ export default defineConfig({
         [],
       ),
     ),
+    // The trials run the agent and the commands in one process and outside Jest, which no package entry supports.
+    { files: ['e2e/liar/**'], rules: { 'no-restricted-imports': 'off' } },
     // It finds the tests of a folder.
     { files: ['e2e/run/find-stories.ts'], rules: { 'import/no-dynamic-require': 'off' } },
     restrictLayer('packages/protocol/src/**', { modules: [] }),

@@ -30,7 +30,7 @@ export const lanes: readonly Lane[] = [
   {
     name: 'lifecycle',
     nodeCount: 1,
-    stories: ['02-bindings', '02-guards', '08-lifecycle', '09-attestation', '06-lifetimes', '13-restarts'],
+    stories: ['02-bindings', '02-guards', '08-lifecycle', '09-attestation', '06-lifetimes', '13-restarts', '15-liar'],
   },
 ];
 
@@ -43,6 +43,7 @@ export const storiesOutsideCi: readonly string[] = [
   '11-neighbours',
   '12-nodes',
   '13-restarts',
+  '15-liar',
 ];
 
 /** Returns the lanes with only the chosen stories, and leaves out lanes that become empty. */

@@ -11,6 +11,7 @@ import { generateConfiguration } from './reference-configuration.ts';
 import { generateErrors } from './reference-errors.ts';
 import { generateHttpApi } from './reference-http-api.ts';
 import { generateSecretBinding } from './reference-secretbinding.ts';
+import { generateServiceMessages } from './reference-service-messages.ts';
 
 /** One row a file: where it stands and what makes its text. */
 const generators: readonly Generator[] = [
@@ -21,6 +22,7 @@ const generators: readonly Generator[] = [
   { file: 'docs/reference/http-api.md', generate: generateHttpApi },
   { file: 'docs/reference/kubernetes-rights.md', generate: generateRights },
   { file: 'docs/reference/secretbinding.md', generate: generateSecretBinding },
+  { file: 'docs/reference/service-messages.md', generate: generateServiceMessages },
   { file: 'docs/reference/values.md', generate: generateValuesReference },
   { file: 'docs/security.md', generate: generateAttackList },
   { file: 'charts/letterlock/values.yaml', generate: generateValues },

@@ -1,0 +1,136 @@
+/** The service lies as the webhook, and in the ConfigMap that new pods mount. Each lie takes a new pod. @module */
+import { trustConfigMap } from '@letterlock/protocol';
+import type { LiarControl } from '../liar/control.ts';
+import { featureAnnotations, needsFeatures } from '../liar/tenant.ts';
+import { listTrials, type Trial } from '../liar/trials.ts';
+import { idOf } from '../run/keepers.ts';
+import type { Step } from '../run/story.ts';
+import type { World } from '../run/world.ts';
+import { keeper, shop, withLiar } from './installation.ts';
+import { createWorkload, requireRightFiles, scenarios, withWriter } from './tenant.ts';
+
+interface Listed {
+  readonly kind: string;
+  readonly metadata: {
+    readonly name: string;
+    readonly uid: string;
+    readonly labels?: Readonly<Record<string, string>>;
+  };
+  readonly status: {
+    readonly conditions?: readonly { readonly type: string; readonly message?: string }[];
+    readonly initContainerStatuses?: readonly { readonly state: { readonly waiting?: { readonly reason: string } } }[];
+  };
+}
+
+const binding = 'changed';
+const podsAtOnce = 12;
+/** A running agent gets this long to ask for its key before the liar asks in its name. */
+const enrolmentMilliseconds = 10_000;
+
+export const steps: readonly Step[] = [
+  {
+    title:
+      'the webhook lies in each thing that it adds to a pod, and the keeper refuses the pod unless the lie is harmless',
+    seconds: 1200,
+    run: (world) =>
+      withLiar(world, async (liar) => {
+        world.kubectl(`-n ${shop} delete replicaset ${Object.keys(scenarios).join(' ')} --wait=false`);
+        await withWriter(world, async (write) => void (await write(binding)));
+        const trials = listTrials().filter(({ isInPod }) => isInPod);
+        await liar.call(
+          'orderPodLies',
+          trials.map(({ lie }) => lie),
+        );
+        const outcomes = await tryPods(world, liar, trials);
+        const counts = Map.groupBy(outcomes, (outcome) => outcome);
+        world.note([...counts].map(([outcome, all]) => `${outcome}: ${all.length}`).join(', '));
+        const served = trials.filter(({ effect }, index) => effect === 'rejects' && outcomes[index] === 'passed');
+        if (served.length > 0) throw new Error(`The keeper served ${served.map(({ title }) => title).join(', ')}`);
+      }),
+  },
+  {
+    title: 'the service lies in each field of the trust bundle, and neither obtains nor forges a secret',
+    seconds: 600,
+    run: (world) =>
+      withLiar(world, async (liar) => {
+        const read = (): string =>
+          JSON.stringify((world.read(`-n ${shop} configmap ${trustConfigMap.name}`) as { data: object }).data);
+        const honest = read();
+        const lies = listTrials().flatMap(({ lie }) => (lie?.name.startsWith('trust.') === true ? [lie] : []));
+        for (const [index, lie] of lies.entries()) {
+          let attempts = 0;
+          const tryPod = async (): Promise<boolean> => {
+            const name = `trust-${index}-${(attempts += 1)}`;
+            await liar.call('writeFalseTrust', shop, lie, JSON.parse(honest));
+            world.apply([await createWorkload(world, name, { binding })]);
+            const readLog = (): string => world.tryKubectl(`-n ${shop} logs -l app=${name} -c letterlock-agent`).stdout;
+            await world.eventually(
+              `the agent did not start with ${lie.name}`,
+              () => /Enrolled|Waiting/.test(readLog()),
+              120,
+            );
+            // The honest part of the server may have restored the ConfigMap before the pod mounted it.
+            return read() !== honest;
+          };
+          await world.eventually(`${lie.name} was not delivered`, tryPod, 240);
+        }
+        const { items } = world.read(`-n ${shop} replicasets`) as { readonly items: readonly Listed[] };
+        for (const { metadata } of items) requireRightFiles(world, metadata.name, binding);
+      }),
+  },
+];
+
+/** Runs a few pods at a time. @returns For each trial, the keeper's verdict, or `not created` if the API server refused. */
+async function tryPods(world: World, liar: LiarControl, trials: readonly Trial[]): Promise<readonly string[]> {
+  const features = featureAnnotations(binding, idOf(world, keeper));
+  const outcomes: string[] = [];
+  const waiting = [...trials.keys()];
+  /** When each running pod was first seen with a started or failed agent. */
+  const active = new Map<number, number | undefined>();
+  const advance = async (): Promise<boolean> => {
+    const starting = waiting.splice(0, podsAtOnce - active.size);
+    const workloads = starting.map((index) => {
+      active.set(index, undefined);
+      const annotations = needsFeatures(trials[index]!.lie!.name) ? features : {};
+      return createWorkload(world, `changed-${index}`, { binding, annotations, labels: { lie: String(index) } });
+    });
+    if (starting.length > 0) world.apply(await Promise.all(workloads));
+    const { items } = world.read(`-n ${shop} pods,replicasets`) as { readonly items: readonly Listed[] };
+    const verdicts = await liar.call<Readonly<Record<string, string>>>('getVerdicts');
+    const finished: string[] = [];
+    for (const [index, since] of active) {
+      const name = `changed-${index}`;
+      const pod = items.find(({ kind, metadata }) => kind === 'Pod' && metadata.labels?.['app'] === name);
+      const failure = items.find(({ metadata }) => metadata.name === name)?.status.conditions?.[0]?.message;
+      const outcome =
+        verdicts[pod?.metadata.uid ?? ''] ??
+        (failure?.includes('ValidatingAdmissionPolicy') ? 'not created' : undefined);
+      if (failure?.includes(' is invalid') === true)
+        throw new Error(`${trials[index]!.title} is not a valid pod: ${failure}`);
+      if (outcome !== undefined) {
+        if (outcome === 'passed') requireRightFiles(world, name, binding);
+        outcomes[index] = outcome;
+        active.delete(index);
+        finished.push(name);
+      } else if (pod !== undefined && since === undefined) {
+        const state = pod.status.initContainerStatuses?.[0]?.state;
+        if (state !== undefined && state.waiting?.reason !== 'PodInitializing') active.set(index, Date.now());
+      } else if (pod !== undefined && Date.now() - since! > enrolmentMilliseconds) {
+        await liar.call('requestKeys', [{ namespace: shop, binding, name: pod.metadata.name, uid: pod.metadata.uid }]);
+        active.set(index, Number.POSITIVE_INFINITY);
+      }
+    }
+    if (finished.length > 0) world.kubectl(`-n ${shop} delete replicaset ${finished.join(' ')} --wait=false`);
+    return active.size + waiting.length === 0;
+  };
+  while (active.size + waiting.length > 0) {
+    const left = active.size + waiting.length;
+    const titles = [...active.keys()].map((index) => trials[index]!.title).join(', ');
+    await world.eventually(
+      `the keeper gave no verdict on ${titles}`,
+      async () => (await advance()) || active.size + waiting.length < left,
+      150,
+    );
+  }
+  return outcomes;
+}

@@ -1,0 +1,8 @@
+/** Removes what this story made. @module */
+import { uninstallService } from '../run/installation.ts';
+import type { World } from '../run/world.ts';
+import { keeper, serviceNamespace, shop } from './installation.ts';
+
+export function teardown(world: World): void {
+  uninstallService(world, serviceNamespace, shop, keeper);
+}

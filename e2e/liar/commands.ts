@@ -1,0 +1,45 @@
+/** Runs `letterlock keep` and `letterlock secret write` in this process, because hundreds of processes cost too much. @module */
+import { Readable } from 'node:stream';
+import { filesIn, type Context } from '../../packages/cli/src/context.ts';
+import { Output } from '../../packages/cli/src/output.ts';
+import { foldersOf, settingsOf, type Environment } from '../../packages/cli/src/settings.ts';
+import { verb as keep } from '../../packages/cli/src/verbs/keep.ts';
+import { verb as write } from '../../packages/cli/src/verbs/secret-write.ts';
+
+export interface CommandOptions {
+  /** `HOME`, `KUBECONFIG` and the `LETTERLOCK_…` variables. */
+  readonly environment: Environment;
+  /** Receives each line of output, and each note and warning. */
+  readonly print: (line: string) => void;
+  readonly signal: AbortSignal;
+}
+
+/** Runs a keeper until the signal is aborted. */
+export function runKeeper(binding: string, options: CommandOptions): Promise<void> {
+  const chosen = { binding: [binding], kubeconfig: options.environment['KUBECONFIG'] };
+  return keep.run(createContext(options, ''), { arguments: [], options: chosen });
+}
+
+/** Writes the secret `db`. @param flags - Further options of the command, by their names in camel case. */
+export function runWriter(binding: string, password: string, flags: object, options: CommandOptions): Promise<void> {
+  const chosen = { binding, fromEnvFile: '-', kubeconfig: options.environment['KUBECONFIG'], ...flags };
+  const context = createContext(options, `username=orders\npassword=${password}\n`);
+  return write.run(context, { arguments: ['db'], options: chosen });
+}
+
+function createContext({ environment, print, signal }: CommandOptions, text: string): Context {
+  const folders = foldersOf(environment);
+  const input = Readable.from([Buffer.from(text)]);
+  return {
+    output: new Output({ isJson: true, isQuiet: false, write: print, writeNote: print }),
+    terminal: { input: input as never, isInteractive: false, write: print },
+    input,
+    environment,
+    ...filesIn(folders, print),
+    signal,
+    serve: () => undefined,
+    now: () => Math.floor(Date.now() / 1000),
+    settings: () => Promise.resolve(settingsOf({}, environment, { profiles: {} }, folders.config)),
+    progress: (_, work) => work,
+  };
+}
