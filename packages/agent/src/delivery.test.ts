@@ -43,7 +43,8 @@ function following(delivery: PodDelivery = { files: [] }, mode: 'sidecar' | 'ini
       if (clock.isAway) throw new ProblemError('sealed');
       const { promise, resolve } = Promise.withResolvers<void>();
       stream = { tell, end: resolve };
-      signal.addEventListener('abort', () => resolve(), { once: true });
+      // A real stream closes in a later turn of the event loop.
+      signal.addEventListener('abort', () => setImmediate(resolve), { once: true });
       await promise;
       stream = undefined;
     },
@@ -106,7 +107,7 @@ function following(delivery: PodDelivery = { files: [] }, mode: 'sidecar' | 'ini
     waiting,
   });
   delivered.ready.catch(() => undefined);
-  void delivered.run(stop.signal);
+  const running = delivered.run(stop.signal);
   const until = async (isSo: () => boolean): Promise<void> => {
     const deadline = Date.now() + 4000;
     while (!isSo()) {
@@ -123,6 +124,11 @@ function following(delivery: PodDelivery = { files: [] }, mode: 'sidecar' | 'ini
   };
   return {
     delivered,
+    once,
+    stop: (): Promise<void> => {
+      stop.abort();
+      return running;
+    },
     waiting,
     clock,
     sets,
@@ -214,6 +220,18 @@ describe('Delivery', () => {
     tell(secretOf('orders', 'o1'));
     await delivered.ready;
     expect(sets).toEqual(['db/value=o1']);
+  });
+
+  test('stops without spinning when it is aborted while a retry is pending', async () => {
+    const { once, stop, until, list, waiting } = following();
+    let attempts = 0;
+    // The limit ends the loop of an agent that spins, so that the test fails instead of hanging.
+    Object.defineProperty(once, 'isWaiting', { get: () => (attempts += 1) < 1000 });
+    await list(secretOf('orders'));
+    await until(() => waiting.current?.reason === 'NotWritten' && attempts > 0);
+    const before = attempts;
+    await stop();
+    expect(attempts - before).toBeLessThanOrEqual(1);
   });
 
   test.each([{ binding: 'shop/..' }, { secret: '../../db/env' }, { wrap: '/../../db/env' }])(
