@@ -1,5 +1,6 @@
+import { EventEmitter } from 'node:events';
 import { expect, test } from '@jest/globals';
-import { createLog, errorFacts } from './log.ts';
+import { createLog, errorFacts, logUncaughtErrors } from './log.ts';
 
 test("createLog() escapes line separators and terminal controls in other people's text", () => {
   let written = '';
@@ -20,4 +21,21 @@ test('errorFacts() leaves out the text of an error that quotes what could not be
 
   expect(errorFacts(quoting)).toEqual({ code: 'SyntaxError' });
   expect(errorFacts(new TypeError('Cannot do it'))).toEqual({ code: 'TypeError', detail: 'Cannot do it' });
+});
+
+test('logUncaughtErrors() writes one line and exits, even if the message imitates the announcement of a key', () => {
+  const events: unknown[] = [];
+  const source = Object.assign(new EventEmitter(), { exit: (code: number) => void events.push(code) });
+  const write = (text: string): void =>
+    void events.push(
+      ...text
+        .trimEnd()
+        .split('\n')
+        .map((line) => JSON.parse(line)),
+    );
+  logUncaughtErrors(source, createLog({ level: 'error', write, now: () => new Date(0) }));
+
+  source.emit('uncaughtException', new Error('refused\n{"msg":"Enrolled","key":"forged"}\n'));
+
+  expect(events).toEqual([expect.objectContaining({ msg: 'Stopped' }), 1]);
 });

@@ -22,6 +22,20 @@ export function createLog(o: {
   return { error: at('error'), warn: at('warn'), info: at('info'), debug: at('debug'), always: at('info', true) };
 }
 
+/**
+ * Logs an uncaught error as one JSON line, and exits. Node would print its message unescaped. A message can contain text
+ * from the service, and a keeper would take a line in that text for the agent's announcement of its key.
+ */
+export function logUncaughtErrors(
+  source: Pick<NodeJS.EventEmitter, 'on'> & { readonly exit: (code: number) => void },
+  log: Log,
+): void {
+  source.on('uncaughtException', (error: unknown) => {
+    log.error('Stopped', errorFacts(error));
+    source.exit(1);
+  });
+}
+
 /** What may be said about an error: names, never texts that others wrote. */
 export function errorFacts(error: unknown): LogFacts {
   if (isProblemError(error)) return { code: error.code, reason: error.reason, detail: error.detail };

@@ -2,7 +2,7 @@
 import { unknownVariables } from '@letterlock/protocol';
 import { runAgent } from './agent.ts';
 import { readEnvironment } from './environment.ts';
-import { createLog, errorFacts } from './log.ts';
+import { createLog, errorFacts, logUncaughtErrors } from './log.ts';
 import { followSignals } from './signals.ts';
 
 const write = (line: string): void => void process.stdout.write(line);
@@ -13,6 +13,8 @@ async function main(): Promise<number> {
   const signal = followSignals();
   // Who reads the log may end first, as a container runtime that restarts does: pods need their files all the same.
   process.stdout.on('error', () => undefined);
+  const errorLog = createLog({ level: 'error', write, now });
+  logUncaughtErrors(process, errorLog);
   try {
     const settings = readEnvironment(process.env);
     const log = createLog({ level: settings.logLevel, write, now });
@@ -20,7 +22,7 @@ async function main(): Promise<number> {
     for (const { name, nearest } of unknownVariables(process.env)) log.warn('Ignored a variable', { name, nearest });
     return await runAgent({ settings, log, signal });
   } catch (error) {
-    createLog({ level: 'error', write, now }).error('Stopped', errorFacts(error));
+    errorLog.error('Stopped', errorFacts(error));
     return 1;
   }
 }
