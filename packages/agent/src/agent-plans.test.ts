@@ -27,10 +27,11 @@ function bind(
     generation = 1,
     opens = 'Unlimited',
     hasKeepers = true,
-  }: { generation?: number; opens?: 'Unlimited' | 'Once'; hasKeepers?: boolean } = {},
+    writerId = keeper.id,
+  }: { generation?: number; opens?: 'Unlimited' | 'Once'; hasKeepers?: boolean; writerId?: string } = {},
 ): DeliveryPlan {
   const keepers = hasKeepers ? [{ name: 'keeper', thumbprint: keeper.id }] : [];
-  const writers = { serviceAccounts: [], identities: [{ thumbprint: keeper.id, secrets: ['*'] }] };
+  const writers = { serviceAccounts: [], identities: [{ thumbprint: writerId, secrets: ['*'] }] };
   world.bindings.put(
     liveBinding({
       ...binding,
@@ -184,6 +185,31 @@ test.each([
     agent = world.startAgent({ delivery, folder: agent.folder });
     await logged('Wrote the files');
     expect(readFile()).toBe('generation 1: hunter2');
+  },
+  timeoutMilliseconds,
+);
+
+test(
+  "keeps a secret that opens once across a restart, and uses it only when the keeper's plan arrives",
+  async () => {
+    const secret = 'waiting';
+    const writer = createIdentity();
+    const plan = bind(secret, { opens: 'Once', writerId: writer.id });
+    const trust = { pinned: world.server.fingerprint! };
+    using writing = new LetterlockClient({ address: world.server.origin, trust, identity: writer });
+    await writing.register({ evidence: { t: 'binding', ns: binding.namespace, name: binding.name } });
+    agent = world.startAgent({ delivery: anchored });
+    const { keyset: pod } = await nextRequest(({ once }) => once.includes(secret));
+    await writing.writeBindingSecret({ ...place, secret, values: values('hunter2'), pod, plan });
+    await logged('Acknowledged');
+
+    await agent.crash();
+    await world.services!.workloads.podGone(reviewedPod.podUid);
+    agent = world.startAgent({ delivery: anchored, folder: agent.folder });
+    await logged('Held back a secret');
+    expect(readFile()).toBeUndefined();
+    await client.passKeys({ ...place, to: await nextRequest(({ needsPlan }) => needsPlan === true), keys: [], plan });
+    expect(await nextFile()).toBe('generation 1: hunter2');
   },
   timeoutMilliseconds,
 );

@@ -109,16 +109,16 @@ export async function runAgent({ settings, paths = agentPaths, log, signal: oute
     namespace: settings.namespace,
     ...common,
   });
-  once.restore(store);
   const gate = new PlanGate({
     volume: paths.secrets,
     trusted: settings.delivery.keepers,
     agentId: identity.id,
     namespace: settings.namespace,
     store,
-    persist: (name, secret) => once.persist(name, secret),
+    persist: (name, secret, heldBack) => once.persist(name, secret, heldBack),
     log,
   });
+  once.restore(store, gate);
   const delivery = new Delivery({
     settings,
     identity,

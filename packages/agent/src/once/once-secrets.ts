@@ -7,6 +7,7 @@ import { concatBytes, decodeUtf8, encodeUtf8, isProblemError } from '@letterlock
 import { errorFacts } from '../log.ts';
 import type { Link } from '../membership.ts';
 import type { Telemetry } from '../metrics.ts';
+import type { PlanGate } from '../plans/plan-gate.ts';
 import { nameOf, type HeldSecret, type Offer, type SecretName, type SecretStore } from '../secret-store.ts';
 import { acknowledgeOnce, openOnce, refusedOpening, type OpenOnceOptions } from './open-once.ts';
 
@@ -29,6 +30,9 @@ const unopened: ReadonlySet<string> = new Set(['EXPIRED', 'REVOKED']);
 
 const newline = 0x0a;
 
+/** The first line of a stored secret's file. `heldBack` is the offer of a secret that no plan has allowed yet. */
+type StoredFacts = Pick<HeldSecret, 'origin' | 'terms'> & { readonly heldBack?: Offer | undefined };
+
 export class OnceSecrets {
   readonly #o: OnceSecretsOptions;
   /** By id of the wrap. */
@@ -40,15 +44,22 @@ export class OnceSecrets {
     this.#o = options;
   }
 
-  /** What is in the volume from earlier starts of the container: it is never opened a second time. */
-  restore(store: SecretStore): void {
+  /**
+   * Loads the secrets that earlier starts of the container opened, because they cannot be opened again. A secret that
+   * was still waiting for its plan goes to the gate, and not into the store.
+   */
+  restore(store: SecretStore, gate: Pick<PlanGate, 'resume'>): void {
     const { folder, log } = this.#o;
     for (const { binding, secret, wrap, content } of folder.placed()) {
       try {
         const end = content.indexOf(newline);
-        const { origin, terms } = JSON.parse(decodeUtf8(content.subarray(0, Math.max(end, 0)))) as HeldSecret;
+        const { origin, terms, heldBack } = JSON.parse(
+          decodeUtf8(content.subarray(0, Math.max(end, 0))),
+        ) as StoredFacts;
         const values = decodeSecretMap(content.subarray(end + 1));
-        store.take(nameOf({ binding, secret }), { version: 1, instance: '', wrap, values, origin, terms });
+        const found = { version: 1, instance: '', wrap, values, origin, terms };
+        if (heldBack === undefined) store.take(nameOf({ binding, secret }), found);
+        else gate.resume(heldBack, found);
         log.info('Found a secret that an earlier start had opened', { binding, secret });
       } catch (error) {
         log.error('Could not read what an earlier start had opened', { binding, secret, ...errorFacts(error) });
@@ -62,9 +73,9 @@ export class OnceSecrets {
    * Stores a secret in the volume for later starts of the container. Its origin and terms are the first line of the same
    * file, so that no start can find the values without them and follow the service's description instead.
    */
-  persist({ binding, secret }: SecretName, { wrap = '', values, origin, terms }: HeldSecret): void {
+  persist({ binding, secret }: SecretName, { wrap = '', values, origin, terms }: HeldSecret, heldBack?: Offer): void {
     using map = encodeSecretMap(values);
-    const firstLine = encodeUtf8(`${JSON.stringify({ origin, terms })}\n`);
+    const firstLine = encodeUtf8(`${JSON.stringify({ origin, terms, heldBack } satisfies StoredFacts)}\n`);
     using content = SecretBytes.take(concatBytes([firstLine, map.expose()]));
     this.#o.folder.place({ binding, secret, wrap, content: content.expose() });
   }

@@ -145,7 +145,7 @@ describe('openOnce()', () => {
     const { once } = secrets();
     await once.open(offer, given.link, signal, (held) => once.persist(offer, held));
     const store = new SecretStore();
-    once.restore(store);
+    once.restore(store, { resume: () => undefined });
     expect(Buffer.from(store.held('orders-db/token')!.values.get('value')!.expose()).toString()).toBe('only once');
     // An attempt without a nonce comes first.
     expect(seen.at(0)).toEqual({ method: 'Open', isOwn: true, isSaved: true });
@@ -232,7 +232,7 @@ describe('OnceSecrets', () => {
     once.persist({ binding, secret: 'token' }, held);
     folder.place({ binding, secret: 'other', wrap, content: Buffer.from('{"value":"YQ"}') });
     const store = new SecretStore();
-    once.restore(store);
+    once.restore(store, { resume: () => undefined });
     expect(store.held('orders-db/token')).toMatchObject({ version: 1, wrap, origin: serviceOrigin, terms });
     expect(store.held('orders-db/other')).toBeUndefined();
     expect(lines.join('')).toContain('Could not read what an earlier start had opened');

@@ -206,6 +206,16 @@ describe.each([
     ]);
   });
 
+  test('refuses a version that it has already replaced, even if the service gave its writer a later time', () => {
+    const pod = startPod(trusted);
+    pod.receive(sign(planOf(1)));
+    const first = passed(planOf(1), { writer: { id: writer.thumbprint, atSeconds: 2000 } });
+    pod.deliver('db', first);
+    pod.deliver('db', passed(planOf(1), { envelopeId: 'second' }), { version: 2 });
+    pod.deliver('db', first, { instance: 'two' });
+    expect(pod.store.held('orders/db')?.origin.envelopeId).toBe('second');
+  });
+
   test.each([
     { name: 'refuses an earlier version', atSeconds: 999, held: 'first' },
     { name: 'accepts a version that was written later', atSeconds: 1001, held: 'other' },
@@ -282,6 +292,14 @@ describe('a pod that trusts a keeper', () => {
     expect(pod.outcome('token')).toBe(awaitsPlan);
     pod.receive(sign(planOf(2)));
     expect(pod.outcome('token')).toBe('token/plan2');
+  });
+
+  test('does not let a wrap that is held back replace the stored copy of the one in use', () => {
+    const pod = startPod([keeper]);
+    pod.receive(sign(planOf(1)));
+    pod.deliver('token', wrapped(planOf(1)));
+    pod.deliver('token', wrapped(planOf(2), attacker, 'wrap2'));
+    expect([pod.outcome('token'), pod.persisted.map(({ wrap }) => wrap)]).toEqual([awaitsPlan, ['wrap1']]);
   });
 
   test('refuses a writer that the newest plan has removed, although an earlier plan of another signer lists it', () => {

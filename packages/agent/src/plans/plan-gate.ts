@@ -21,8 +21,11 @@ export interface PlanGateOptions extends PlanBookOptions {
   readonly agentId: string;
   readonly namespace: string;
   readonly store: SecretStore;
-  /** Stores a secret that opens once in the pod's volume, for later starts of the container. */
-  readonly persist: (name: SecretName, secret: HeldSecret) => void;
+  /**
+   * Stores a secret that opens once in the pod's volume, for later starts of the container.
+   * @param heldBack - The secret's offer, if no plan has allowed the secret yet.
+   */
+  readonly persist: (name: SecretName, secret: HeldSecret, heldBack?: Offer) => void;
   readonly log: Log;
 }
 
@@ -37,7 +40,11 @@ interface Candidate {
   readonly offer: Offer;
   readonly secret: HeldSecret;
   obstacle?: Obstacle | 'rollback';
+  isPersisted?: boolean;
 }
+
+/** Bounds the memory for a secret that is rewritten every few seconds. Only an accepted write displaces an id. */
+const maxReplacedPerSecret = 256;
 
 const explanations: Readonly<Record<NonNullable<Candidate['obstacle']>, HeldBack>> = {
   plan_missing: { reason: 'AwaitingKeeper', problem: 'not_in_plan' },
@@ -55,7 +62,8 @@ export class PlanGate {
   /** Why the last plan of a binding was rejected. */
   readonly #rejections = new Map<string, AgentProblem>();
   readonly #bindingsOfOlderKeepers = new Set<string>();
-  readonly #replacedWraps = new Set<string>();
+  /** By name of the secret: the ids of the envelopes that the agent has used and replaced, oldest first. */
+  readonly #replaced = new Map<string, readonly string[]>();
 
   constructor(options: PlanGateOptions) {
     this.#options = options;
@@ -88,6 +96,11 @@ export class PlanGate {
     const candidate = { offer, secret };
     this.#candidates.set(nameOf(offer), candidate);
     this.#consider(candidate);
+  }
+
+  /** Takes over a secret that an earlier start of the container held back. The next call of `apply` decides about it. */
+  resume(offer: Offer, secret: HeldSecret): void {
+    this.#candidates.set(nameOf(offer), { offer, secret, isPersisted: true });
   }
 
   /** Applies the current plans to the secrets that are held back and to those in the store. */
@@ -158,7 +171,7 @@ export class PlanGate {
     const held = store.held(nameOf(offer));
     const { writerPlan } = origin;
     if (writerPlan !== undefined && trusted?.includes(writerPlan.signer) === true) this.#book.add(writerPlan);
-    const decision = this.#isRollback(held, secret)
+    const decision = this.#isRollback(nameOf(offer), held, secret)
       ? ({ use: 'none', because: 'rollback' } as const)
       : decideUse(offer.secret, origin, this.#factsOf(offer.binding));
     if (decision.use === 'none') {
@@ -166,6 +179,12 @@ export class PlanGate {
       if (candidate.obstacle !== because)
         log.warn('Held back a secret', { ...about, because, writer: origin.writer.id });
       candidate.obstacle = because;
+      // The service deletes a wrap once it is opened, so a restart during the wait for a keeper would lose it. The volume
+      // has one file for each secret, and a secret that is in use keeps that place.
+      if (secret.wrap !== undefined && because === 'plan_missing' && held === undefined && !candidate.isPersisted) {
+        persist(offer, secret, offer);
+        candidate.isPersisted = true;
+      }
       return;
     }
     let terms: Terms | undefined = decision.use === 'plan' ? decision.terms : undefined;
@@ -182,14 +201,19 @@ export class PlanGate {
     const accepted = { ...secret, terms };
     if (secret.wrap !== undefined) persist(offer, accepted);
     this.#candidates.delete(nameOf(offer));
-    if (held?.wrap !== undefined) this.#replacedWraps.add(held.wrap);
-    store.take(nameOf(offer), accepted);
+    const isTaken = store.take(nameOf(offer), accepted);
+    if (isTaken && held?.terms !== undefined && held.origin.envelopeId !== origin.envelopeId) {
+      const replaced = [...(this.#replaced.get(nameOf(offer)) ?? []), held.origin.envelopeId];
+      this.#replaced.set(nameOf(offer), replaced.slice(-maxReplacedPerSecret));
+    }
   }
 
   /** Detects a replay of an earlier secret. The store itself refuses a lower version from the same instance. */
-  #isRollback(held: HeldSecret | undefined, fresh: HeldSecret): boolean {
+  #isRollback(name: string, held: HeldSecret | undefined, fresh: HeldSecret): boolean {
     if (held?.terms === undefined) return false;
-    if (fresh.wrap !== undefined) return this.#replacedWraps.has(fresh.wrap);
+    // Writers take version numbers and times from the service, so only the ids reliably show a replay.
+    if (this.#replaced.get(name)?.includes(fresh.origin.envelopeId) === true) return true;
+    if (fresh.wrap !== undefined) return false;
     // A new instance counts versions from 1, but a service can also just pretend to be one.
     const isOtherVersion = held.instance !== fresh.instance && held.origin.envelopeId !== fresh.origin.envelopeId;
     return isOtherVersion && fresh.origin.writer.atSeconds <= held.origin.writer.atSeconds;
