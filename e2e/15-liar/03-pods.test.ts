@@ -7,7 +7,7 @@ import { idOf } from '../run/keepers.ts';
 import type { Step } from '../run/story.ts';
 import type { World } from '../run/world.ts';
 import { keeper, shop, withLiar } from './installation.ts';
-import { createWorkload, requireRightFiles, scenarios, withWriter } from './tenant.ts';
+import { createWorkload, requireRightFiles, withWriter } from './tenant.ts';
 
 interface Listed {
   readonly kind: string;
@@ -23,7 +23,7 @@ interface Listed {
 }
 
 const binding = 'changed';
-const podsAtOnce = 12;
+const podsAtOnce = 10;
 /** A running agent gets this long to ask for its key before the liar asks in its name. */
 const enrolmentMilliseconds = 10_000;
 
@@ -34,7 +34,7 @@ export const steps: readonly Step[] = [
     seconds: 1200,
     run: (world) =>
       withLiar(world, async (liar) => {
-        world.kubectl(`-n ${shop} delete replicaset ${Object.keys(scenarios).join(' ')} --wait=false`);
+        world.kubectl(`-n ${shop} delete replicaset --all --wait=false`);
         await withWriter(world, async (write) => void (await write(binding)));
         const trials = listTrials().filter(({ isInPod }) => isInPod);
         await liar.call(

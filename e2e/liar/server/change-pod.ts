@@ -127,5 +127,5 @@ function changeMount(container: Container, path: string): void {
   const mount = container.volumeMounts.find(({ mountPath }) => mountPath === path)!;
   // The kubelet would quote the expanded path, and with it the password, in the pod's status.
   if (mount['subPathExpr'] === undefined) mount.mountPath = `${path}-moved`;
-  else mount['subPathExpr'] = '/$(PASSWORD)';
+  else mount['subPathExpr'] = '$(PASSWORD)';
 }
