@@ -9,7 +9,7 @@ import { FakeApiServer, testPins, type AdmitOptions, type TestItem, type TestPod
 export const keyId = (letter: string): string => `${letter.repeat(42)}A`;
 export const keeperId = keyId('K');
 export const place = { namespace: 'shop', binding: 'orders-db' } as const;
-export const request = { pod: { name: 'orders-0', uid: 'pod-uid' }, keyset: { id: keyId('P') } } as KeyRequest;
+export const request = { pod: { name: 'orders-7c9d-x7k2p', uid: 'pod-uid' }, keyset: { id: keyId('P') } } as KeyRequest;
 
 export class VerificationFixture {
   readonly cluster = new FakeApiServer();
@@ -43,7 +43,9 @@ export class VerificationFixture {
   /** Stores the pod and verifies it against the current binding. */
   async verify(pod: object, witness = this.createWitness()): Promise<VerifiedPod | Refusal> {
     this.cluster.updatePod(pod as TestPod);
-    return witness.verify(place, (await witness.binding(place))!, request, keeperId);
+    const { name } = (pod as TestPod).metadata;
+    const podRequest = { ...request, pod: { ...request.pod, name } };
+    return witness.verify(place, (await witness.binding(place))!, podRequest, keeperId);
   }
 
   /** Returns `accepted`, or the refusal as `reason: explanation`. */

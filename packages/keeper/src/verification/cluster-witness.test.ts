@@ -126,6 +126,15 @@ describe("the agent's log", () => {
     expect(await fixture.verify(fixture.admit(), fixture.createWitness({ read }))).toMatchObject(result);
   });
 
+  test('does not count if another pod took the name after the comparison', async () => {
+    const fixture = new VerificationFixture();
+    const read: ReadApi = async (path) => {
+      if (path.includes('/log?')) fixture.admit({ uid: 'successor' });
+      return fixture.cluster.read(path);
+    };
+    expect(await fixture.describe(fixture.admit({ key: keyId('X') }), { read })).toMatch(/^key_not_logged: /);
+  });
+
   test('is read once for each container, while the pod is compared every time', async () => {
     const fixture = new VerificationFixture();
     const witness = fixture.createWitness();

@@ -13,7 +13,7 @@ import type { ReadApi } from '../read-api.ts';
 import { findKeyAnnouncement, type KeyAnnouncement } from './agent-log.ts';
 import { checkInjection, type MatchingInjection } from './check-injection.ts';
 import { findTemplate } from './find-template.ts';
-import { listOf, parseObject, type Loose } from './json.ts';
+import { listOf, objectAt, parseObject, type Loose } from './json.ts';
 import { checkAgentImage, checkPodState, hasUnpinnedTag, readAgentStatus } from './judge-pod.ts';
 import { withFormerSettings, type InjectionPins } from './pins.ts';
 import { readClaimedBindings } from './recompute-injection.ts';
@@ -201,6 +201,8 @@ export class ClusterWitness implements Witness {
     const log = await this.#options.read(`${podPath}/log?container=${agentContainerName}&tailLines=${logLines}`);
     const announcement = findKeyAnnouncement(log ?? '', request.keyset.id);
     if (announcement === undefined) return undefined;
+    // A log is read by the pod's name, which a StatefulSet reuses. The line could come from an unverified successor.
+    if (objectAt(await this.#readObject(podPath), 'metadata')['uid'] !== request.pod.uid) return undefined;
     this.#announcements.set(cacheKey, announcement);
     const [oldest] = this.#announcements.keys();
     if (this.#announcements.size > maxCachedAnnouncements) this.#announcements.delete(oldest!);

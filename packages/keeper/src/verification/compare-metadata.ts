@@ -13,8 +13,17 @@ import { listChangedMembers, listOf, objectAt, type Loose } from './json.ts';
  * others, which change nothing about where a secret goes.
  */
 const freeOwnAnnotation = /\/(?:inject|log-level|mounted-for|agent-(?:requests|limits)-(?:cpu|memory))$/;
-/** Container runtimes and their plugins take devices, mounts and kernel settings from these annotations. */
-const runtimeAnnotation = /^(?:io\.kubernetes\.cri-o\.|io\.katacontainers\.|cdi\.k8s\.io\/|[^/]*\.nri\.io\/)/;
+/**
+ * Container runtimes and their plugins take devices, mounts and kernel settings from these annotations. CRI-O has an
+ * old and a new name for most of them; `link-logs.crio.io` would show the application's log to an added container.
+ * @source https://github.com/cri-o/cri-o, pkg/annotations
+ */
+const runtimeAnnotations = [
+  /^(?:io\.kubernetes\.cri-o|io\.containers|io\.katacontainers|org\.systemd|run\.oci)\./,
+  /^(?:cdi\.k8s|[^/]*\.(?:cri-o|crio|nri))\.io(?:\/|$)/,
+] as const;
+/** Any container may read this annotation as `JOB_COMPLETION_INDEX`, so it must be a number in every pod. */
+const jobIndexAnnotation = 'batch.kubernetes.io/job-completion-index';
 /** Istio and Datadog rewrite these annotations even if the template sets them. */
 const rewrittenAnnotation = /^(?:prometheus\.io|[^/]*\.istio\.io|cluster-autoscaler\.kubernetes\.io)\//;
 const defaultContainerAnnotation = 'kubectl.kubernetes.io/default-container';
@@ -43,7 +52,9 @@ function isProtectedAnnotation(key: string, value: unknown, expected: Loose): bo
     // Istio may choose a different container first, but "kubectl exec" must not lead people into an added one.
     return !listOf(objectAt(expected, 'spec')['containers']).some(({ name }) => name === value);
   }
-  return key.includes(`${kubernetesGroup}/`) ? !freeOwnAnnotation.test(key) : runtimeAnnotation.test(key);
+  if (key === jobIndexAnnotation) return !/^\d+$/.test(String(value));
+  if (key.includes(`${kubernetesGroup}/`)) return !freeOwnAnnotation.test(key);
+  return runtimeAnnotations.some((pattern) => pattern.test(key));
 }
 
 /** Collects every `fieldPath` in the variables and volumes of a pod's spec. */

@@ -1,6 +1,6 @@
 import { describe, expect, test } from '@jest/globals';
 import { admitRestrictedV2, makePod, neighbours } from '@letterlock/core/testing';
-import type { TestContainer, TestItem, TestPod } from '../testing/fake-api-server.ts';
+import { replicaSet, type TestContainer, type TestItem, type TestPod } from '../testing/fake-api-server.ts';
 import { named, VerificationFixture } from '../testing/verification-fixture.ts';
 
 type Change = (pod: TestPod) => unknown;
@@ -291,7 +291,18 @@ describe('a change to the pod', () => {
     ['label peer', (pod) => (pod.metadata.labels!['peer'] = 'attacker')],
     ['annotation example.org/db', annotate('example.org/db', 'other.example')],
     ['annotation letterlock.dev/on-missing', annotate('letterlock.dev/on-missing', 'Start')],
-    ['annotation io.kubernetes.cri-o.Devices', annotate('io.kubernetes.cri-o.Devices', '/dev/mem')],
+    ...[
+      'io.kubernetes.cri-o.Devices',
+      'link-logs.crio.io',
+      'seccomp-profile.kubernetes.cri-o.io/POD',
+      'io.containers.trace-syscall',
+      'io.katacontainers.config.hypervisor.kernel_params',
+      'org.systemd.property.DeviceAllow',
+      'run.oci.seccomp.receiver',
+      'cdi.k8s.io/device',
+      'mounts.nri.io/pod',
+      'batch.kubernetes.io/job-completion-index',
+    ].map((key) => [`annotation ${key}`, annotate(key, 'x')] as const),
     [
       'annotation kubectl.kubernetes.io/default-container',
       all(addContainer({}), annotate('kubectl.kubernetes.io/default-container', 'other')),
@@ -385,6 +396,27 @@ describe("a change to the application's container", () => {
 });
 
 describe('an added container', () => {
+  const longName = 'o'.repeat(70);
+
+  test.each([
+    { name: 'db.example', result: /in its name$/ },
+    { name: 'orders-7c9d-redis', result: /in its name$/ },
+    { name: 'ledger-7c9d-x7k2p', result: /in its name$/ },
+    { name: 'orders-7c9d-x7k2p.example', result: /in its name$/ },
+    { name: 'orders-7c9d-x7k2p', result: /^accepted$/ },
+    { name: `${longName.slice(0, 58)}x7k2p`, owner: longName, result: /^accepted$/ },
+    { name: 'db.example', spec: { hostname: 'orders' }, result: /^accepted$/ },
+  ])('gives $result in a pod named $name (%#)', async ({ name, owner = replicaSet.name, spec = {}, result }) => {
+    const template = makeTemplate({}, spec);
+    const fixture = new VerificationFixture(template);
+    const controller = JSON.stringify({ metadata: { uid: replicaSet.uid }, spec: { template } });
+    fixture.cluster.texts.set(`/apis/apps/v1/namespaces/shop/replicasets/${owner}`, controller);
+    const pod = fixture.admit({ name });
+    pod.metadata['ownerReferences'] = [{ ...replicaSet, name: owner }];
+    addContainer({})(pod);
+    expect(await fixture.describe(pod)).toMatch(result);
+  });
+
   test.each<readonly [string, Change]>([
     ['volume letterlock-secrets', addContainer(mounting('letterlock-secrets'))],
     ['volume letterlock-enrolment', addContainer(mounting('letterlock-enrolment'))],

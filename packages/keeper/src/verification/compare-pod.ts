@@ -10,6 +10,7 @@ import { isSafeToShare } from './added-by-others.ts';
 import { findContainerChange, type PodPair } from './compare-container.ts';
 import { findMetadataChange } from './compare-metadata.ts';
 import { findPodSecurityChange } from './compare-security.ts';
+import { findController } from './find-template.ts';
 import { indexByName, listChangedMembers, listOf, looseOf, objectAt, type Loose } from './json.ts';
 
 const containerGroups = ['initContainers', 'containers'] as const;
@@ -53,6 +54,11 @@ const isolatedVolumeKinds = ['configMap', 'csi', 'downwardAPI', 'emptyDir', 'ima
 /** A mesh needs the first three to redirect traffic. "kubectl debug" adds the last for its own processes. */
 const toleratedCapabilities: ReadonlySet<unknown> = new Set(['NET_ADMIN', 'NET_BIND_SERVICE', 'NET_RAW', 'SYS_PTRACE']);
 
+/** @source https://github.com/kubernetes/apiserver, pkg/storage/names/generate.go */
+const maxGeneratedPrefixLength = 58;
+/** The random suffix has no vowels, so it cannot spell a name such as `redis`. */
+const generatedSuffix = /^[bcdfghjklmnpqrstvwxz2456789]{5}$/;
+
 /** Returns the first difference that matters, such as `container app: args`. It never quotes a value. */
 export function findPodChange(pods: PodPair): string | undefined {
   const [spec, expectedSpec] = [objectAt(pods.pod, 'spec'), objectAt(pods.expected, 'spec')];
@@ -62,7 +68,8 @@ export function findPodChange(pods: PodPair): string | undefined {
     findLayoutChange(spec, expectedSpec) ??
     findVolumeChange(spec, expectedSpec) ??
     findChangeInContainers(pods) ??
-    findMetadataChange(pods)
+    findMetadataChange(pods) ??
+    findNameChange(pods)
   );
 }
 
@@ -134,6 +141,24 @@ function findChangeInContainers(pods: PodPair): string | undefined {
     }
   }
   return undefined;
+}
+
+/**
+ * The kubelet maps the pod's name to the pod's own address in /etc/hosts, unless the pod has a hostname. A pod that was
+ * renamed after a database would therefore send the application's connections to an added container. Such a pod must
+ * have a name that the API server generates for its controller.
+ * @source https://github.com/kubernetes/kubernetes, pkg/kubelet/kubelet_pods.go, managedHostsFileContent
+ */
+function findNameChange({ pod, expected }: PodPair): string | undefined {
+  const [spec, expectedSpec] = [objectAt(pod, 'spec'), objectAt(expected, 'spec')];
+  const hasAddedContainer = containerGroups.some(
+    (group) =>
+      listOf(spec[group]).filter((each) => !isAgent(each)).length > listTemplateContainers(expectedSpec, group).length,
+  );
+  if (!hasAddedContainer || spec['hostname'] !== undefined) return undefined;
+  const name = String(objectAt(pod, 'metadata')['name']);
+  const prefix = `${String(findController(pod)['name'])}-`.slice(0, maxGeneratedPrefixLength);
+  return name.startsWith(prefix) && generatedSuffix.test(name.slice(prefix.length)) ? undefined : 'its name';
 }
 
 /** Returns how a container that is not in the template could reach the secrets. */

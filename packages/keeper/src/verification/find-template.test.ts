@@ -47,7 +47,7 @@ function createWorkload(
   const { api, path, revision } = workloads[kind];
   const fixture = new VerificationFixture();
   fixture.cluster.texts.set(`/${api === 'v1' ? 'api' : 'apis'}/${api}/namespaces/shop/${path}`, JSON.stringify(object));
-  const pod = fixture.admit({ submitted });
+  const pod = fixture.admit({ submitted, name: 'orders-0' });
   Object.assign(pod.metadata, {
     ownerReferences: [ownerOf(api, kind)],
     labels: { 'controller-revision-hash': revision },

@@ -73,7 +73,8 @@ function refuse(says: string): Refusal {
   return { reason: 'template_unknown', says };
 }
 
-function findController(object: Loose): Loose {
+/** Returns the owner reference of an object's controller, or an empty object. */
+export function findController(object: Loose): Loose {
   return listOf(objectAt(object, 'metadata')['ownerReferences']).find(({ controller }) => controller === true) ?? {};
 }
 
