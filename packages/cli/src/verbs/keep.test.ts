@@ -137,6 +137,21 @@ describe('letterlock keep', () => {
     expect(await stop('SIGINT')).toEqual([0, null]);
   });
 
+  test.each([
+    { setting: 'as-groups', user: { as: 'deployer', 'as-groups': ['shop'] } },
+    { setting: 'provideClusterInfo', user: { exec: { command: 'login', provideClusterInfo: true } } },
+  ])('reads the cluster with kubectl if the kubeconfig uses $setting', async ({ setting, user }) => {
+    const podName = `orders-${setting.toLowerCase()}`;
+    using pod = await addPod(podName);
+    // This kubeconfig names no cluster, so only the kubectl on PATH can find the pod.
+    writeFileSync(home.path('kubeconfig'), JSON.stringify({ users: [{ name: 'me', user }] }));
+
+    const { nextEvent } = start(`${keep} --injection-settings pins.json -o json`, { KUBECONFIG: 'kubeconfig' });
+
+    expect(await nextEvent(/"passed"|"failed"/)).toMatchObject({ event: 'passed', pod: podName });
+    expect(await pod.read('db')).toBeDefined();
+  });
+
   test('stays live but not ready while the service refuses it', async () => {
     const { nextLine, nextNote, stop } = start(
       `keep --binding shop/other --agent-image ${agentImageDigest} --health-port 0`,
