@@ -133,6 +133,7 @@ describe('what opens once where pods hold the key', () => {
     while (request === undefined) [request] = await writer.keyRequests(keptBinding);
     expect(request).toMatchObject({ keyset: { id: pod.identity.id }, secrets: [], once: ['token'] });
     const written = await writer.writeBindingSecret({ ...token, pod: request.keyset });
+    expect(written).toHaveProperty('isKeeperRunning');
     expect(written).toMatchObject({ opensOnce: true, recipients: [pod.identity.id], header: { mode: 'e2e' } });
     expect(await pod.open()).toBe('for one');
   });

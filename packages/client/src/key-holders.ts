@@ -51,7 +51,7 @@ export interface KeyHolders extends Pick<BindingKey, 'secrets' | 'atSeconds'> {
   /** Their identity ids. */
   readonly recipients: readonly string[];
   readonly leftOut: readonly LeftOut[];
-  /** Whether the service has recently heard from a keeper among the recipients. It is absent if the service does not say. */
+  /** Whether the service has recently heard from a keeper that the write depends on. It is absent if the service does not say. */
   readonly isKeeperRunning?: boolean;
   /** The secrets that open once, when writing to one pod. It is empty when writing to keepers or readers. */
   readonly once: BindingKey['once'];
@@ -168,17 +168,21 @@ async function keyHolders(
   const recipients = keysets.map(({ id }) => id);
   const forOnePod = once.map(({ name }) => name);
   const atSeconds = await session.serverSeconds(deadline);
-  const reports = holders.flatMap(({ id, running }) =>
-    held === 'Pod' && recipients.includes(id) ? (running ?? []) : [],
-  );
-  const activity = reports.length === 0 ? {} : { isKeeperRunning: reports.includes(true) };
+  const activity = describeActivity(held === 'Pod' ? holders.filter(({ id }) => recipients.includes(id)) : []);
   return { keysets, recipients, leftOut, once: [], forOnePod, secrets, atSeconds, ...activity };
 }
 
 async function onePod(session: Session, place: BindingPlace, pod: Keyset, deadline: Deadline): Promise<KeyHolders> {
-  const { once = [], secrets = [] } = await askForBinding(session, place, deadline);
+  const { holders, once = [], secrets = [] } = await askForBinding(session, place, deadline);
   const atSeconds = await session.serverSeconds(deadline);
-  return { keysets: [pod], recipients: [pod.id], leftOut: [], once, forOnePod: [], secrets, atSeconds };
+  // If the binding has keepers, the pod needs a plan from one of them before it uses the secret.
+  const activity = describeActivity(holders);
+  return { keysets: [pod], recipients: [pod.id], leftOut: [], once, forOnePod: [], secrets, atSeconds, ...activity };
+}
+
+function describeActivity(keepers: BindingResponse['holders']): Pick<KeyHolders, 'isKeeperRunning'> {
+  const reports = keepers.flatMap(({ running }) => running ?? []);
+  return reports.length === 0 ? {} : { isKeeperRunning: reports.includes(true) };
 }
 
 /** Verifies a keyset. It returns undefined for an expired one, so that the other holders can still be written to. @throws IntegrityError */

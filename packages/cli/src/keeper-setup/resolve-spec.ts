@@ -69,7 +69,12 @@ export async function resolveSpec(
   context: Context,
   placement: Placement,
   options: SharedOptions,
-): Promise<{ readonly spec: Omit<KeeperSpec, 'keySecret' | 'card'>; readonly deployed: DeployedKeeper | undefined }> {
+): Promise<{
+  readonly spec: Omit<KeeperSpec, 'keySecret' | 'card'>;
+  readonly deployed: DeployedKeeper | undefined;
+  /** Why the keeper's namespace is unsafe, if it is the service's own. */
+  readonly namespaceRisk: string | undefined;
+}> {
   const replicas = parseReplicas(options.replicas ?? '1');
   const digests = checkDigests(options.agentImage ?? []);
   const trust = await expectedFingerprint(context);
@@ -96,7 +101,11 @@ export async function resolveSpec(
       'The installed chart is older than this command, so the keeper gets no probes and no pinned injection settings. Run this command again after the chart is upgraded.',
     );
   }
-  return { spec, deployed };
+  const namespaceRisk =
+    placement.namespace === installation.namespace
+      ? `${placement.namespace} is the namespace of the service, which may create Secrets there and could supply the keeper’s key`
+      : undefined;
+  return { spec, deployed, namespaceRisk };
 }
 
 function parseReplicas(text: string): number {

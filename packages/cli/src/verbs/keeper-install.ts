@@ -1,6 +1,6 @@
 /** `letterlock keeper install`: creates a keeper's key and runs the keeper in a cluster. @module */
 import { usage } from '../exit-status.ts';
-import { keyFileName } from '../keeper-setup/build-manifest.ts';
+import { keyFileName, roleNameOf } from '../keeper-setup/build-manifest.ts';
 import { findDroppedBindings } from '../keeper-setup/deployed-keeper.ts';
 import { installKeeper } from '../keeper-setup/install-keeper.ts';
 import { deploymentOptions, parsePlacement, placementOptions, resolveSpec } from '../keeper-setup/resolve-spec.ts';
@@ -36,7 +36,12 @@ export const verb = defineVerb({
     const placement = parsePlacement('install', name, options);
     if (keySecret !== undefined && !/^[a-z0-9][a-z0-9.-]{0,252}$/.test(keySecret))
       throw usage('Cannot use --key-secret: need the name of a Secret', 'write it as in --key-secret shop-keeper');
-    const { spec, deployed } = await context.progress('Reading the cluster', resolveSpec(context, placement, options));
+    const { spec, deployed, namespaceRisk } = await context.progress(
+      'Reading the cluster',
+      resolveSpec(context, placement, options),
+    );
+    if (namespaceRisk !== undefined)
+      throw usage(`Cannot install: ${namespaceRisk}`, 'name another namespace with --namespace');
     const installing = installKeeper(kubectlOf(options), { ...spec, keySecret }, deployed);
     const installed = await context.progress('Installing the keeper', installing);
     const { id, isKeyNew, bindings } = installed;
@@ -49,7 +54,9 @@ export const verb = defineVerb({
     ]);
     const dropped = findDroppedBindings(deployed, placement);
     if (dropped.length > 0)
-      output.warn(`The keeper no longer serves ${dropped.join(', ')}, because --binding does not name it.`);
+      output.warn(
+        `The keeper no longer serves ${dropped.join(', ')}, because --binding does not name it. Delete the Role and RoleBinding ${roleNameOf(placement)} from any namespace in which the keeper has no binding left.`,
+      );
     if (bindings.some(({ state }) => state !== 'listed'))
       output.note(
         `The manifest of each binding needs this entry in spec.keepers: { name: ${name}, thumbprint: ${id} }`,

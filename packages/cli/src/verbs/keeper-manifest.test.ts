@@ -36,9 +36,9 @@ beforeEach(() => {
 });
 afterEach(() => home[Symbol.dispose]());
 
-function run(line: string): Promise<Ran> {
+function run(line: string, command = 'manifest'): Promise<Ran> {
   const environment = { PATH: [home.path('bin'), process.env['PATH']].join(delimiter), LETTERLOCK_TRUST: trust };
-  return runCli(words(`keeper manifest ${line}`), { home, environment });
+  return runCli(words(`keeper ${command} ${line}`), { home, environment });
 }
 
 interface Manifest {
@@ -157,6 +157,13 @@ describe('letterlock keeper manifest', () => {
     const manifests = await print(usual);
     expect(pinsOf(manifests).settings.map(({ userId }) => userId)).toEqual([1234, 65_532]);
     expect(templateOf(manifests).metadata.annotations).not.toEqual(templateOf(deployed).metadata.annotations);
+  });
+
+  test('warns about the namespace of the service, which "keeper install" refuses', async () => {
+    const line = `${kept} --namespace ll --key-secret shop-keeper`;
+    const stderr = expect.stringContaining('ll is the namespace of the service');
+    expect(await run(line)).toMatchObject({ status: 0, stderr });
+    expect(await run(line, 'install shop-keeper')).toMatchObject({ status: 2, stderr });
   });
 
   test('asks for a name instead of replacing another keeper in the namespace', async () => {

@@ -37,7 +37,8 @@ export const verb = defineVerb({
     if (card !== undefined && !isCardUri(card)) throw usage('Cannot use --pkcs11: need a URI that begins with pkcs11:');
     if (card !== undefined && options.image === undefined)
       throw usage('Cannot print: the image of the server has no pkcs11-tool', 'give an image that has it with --image');
-    const { spec, deployed } = await resolveSpec(context, placement, options);
+    const { spec, deployed, namespaceRisk } = await resolveSpec(context, placement, options);
+    if (namespaceRisk !== undefined) context.output.warn(`${namespaceRisk}. Name another namespace with --namespace.`);
     const keeper = `${placement.namespace}/${placement.name}`;
     const dropped = findDroppedBindings(deployed, placement).join(', ');
     const hasOtherKey = deployed !== undefined && (deployed.keySecret !== keySecret || deployed.card !== card);

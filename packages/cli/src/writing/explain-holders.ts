@@ -29,7 +29,7 @@ export function warnOfLeftOut(
 /** Warns that pods cannot receive the version that was written. */
 export function warnOfStoppedKeepers({ output }: Context, { namespace, binding }: BindingPlace): void {
   output.warn(
-    `No keeper that can read this version is running, so the pods of ${namespace}/${binding} will not receive it until one starts. ` +
+    `No keeper that can serve this write is running, so the pods of ${namespace}/${binding} will not receive it until one starts. ` +
       `Check the keeper's Deployment, or run "letterlock keep --binding ${namespace}/${binding}".`,
   );
 }

@@ -1,4 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
+import type { Kubectl } from '../kubernetes/kubectl.ts';
 import { classifyKubectlFailure, lookUpBinding, lookUpInPod, parseKubectlOutput } from './look-up-binding.ts';
 
 const place = { namespace: 'shop', binding: 'orders' };
@@ -11,6 +12,7 @@ const json = JSON.stringify({
   },
 });
 const found = { outcome: 'found', binding: { keyHeldBy: 'Pod', holders: [id], onceSecrets: ['token'] } };
+const missingKubectl: Kubectl = () => Promise.reject(new Error('not installed'));
 const forbidden = (user: string): string =>
   `Error from server (Forbidden): secretbindings.letterlock.dev "orders" is forbidden: User "${user}" cannot get resource "secretbindings" in API group "letterlock.dev" in the namespace "shop"\n`;
 
@@ -22,7 +24,13 @@ describe('lookUpBinding()', () => {
     { name: '--context has no kubeconfig', cluster: { context: 'prod' }, variables: {}, outcome: 'failed' },
   ])('reports $outcome when $name', async ({ cluster, variables, outcome }) => {
     const context = { environment: { HOME: '/nonexistent', ...variables }, signal: new AbortController().signal };
-    expect(await lookUpBinding(place, cluster, context)).toMatchObject({ outcome });
+    expect(await lookUpBinding(place, cluster, context, missingKubectl)).toMatchObject({ outcome });
+  });
+
+  test('reads the binding with a kubectl that has a kubeconfig of its own', async () => {
+    const context = { environment: { HOME: '/nonexistent' }, signal: new AbortController().signal };
+    const kubectl: Kubectl = async ([verb]) => ({ isOk: true, stdout: verb === 'config' ? 'k3s' : json, stderr: '' });
+    expect(await lookUpBinding(place, {}, context, kubectl)).toEqual(found);
   });
 });
 
@@ -63,6 +71,11 @@ describe('parseKubectlOutput()', () => {
 describe('lookUpInPod()', () => {
   test('returns the binding when the ServiceAccount can read it', async () => {
     expect(await lookUpInPod(async () => json)).toEqual(found);
+  });
+
+  test.each([429, 503])('reports a failure when the API server returns %i', async (status) => {
+    const error = new Error(`Cannot read the path of the cluster: the API server returned ${status}`);
+    expect(await lookUpInPod(() => Promise.reject(error))).toMatchObject({ outcome: 'failed' });
   });
 
   test('reports no access when the read fails or finds nothing', async () => {

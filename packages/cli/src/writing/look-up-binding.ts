@@ -4,7 +4,7 @@ import { keyHolders, kubernetesGroup, type KeyHolder } from '@letterlock/protoco
 import type { Context } from '../context.ts';
 import { CommandError } from '../exit-status.ts';
 import { isInPod, openApiServer } from '../keeping/api-server.ts';
-import { hasKubeconfig, kubectlOf, type ClusterChoice } from '../kubernetes/kubectl.ts';
+import { hasKubeconfig, kubectlOf, type ClusterChoice, type Kubectl } from '../kubernetes/kubectl.ts';
 import { isIdentityId } from '../state/known-identities.ts';
 
 /** The parts of a SecretBinding that decide whom a writer encrypts to. */
@@ -32,33 +32,40 @@ export async function lookUpBinding(
   { namespace, binding }: BindingPlace,
   cluster: ClusterChoice,
   context: Pick<Context, 'environment' | 'signal'>,
+  kubectl: Kubectl = kubectlOf(cluster),
 ): Promise<BindingLookup> {
   const { environment } = context;
   const path = `/apis/${kubernetesGroup}/v1alpha1/namespaces/${namespace}/secretbindings/${binding}`;
-  if (hasKubeconfig(cluster, environment)) return lookUpWithKubectl(path, cluster);
+  if (hasKubeconfig(cluster, environment)) return lookUpWithKubectl(path, kubectl);
   // A kubeconfig that a pipeline failed to create must not pass for a writer without a cluster.
   if ([cluster.kubeconfig, cluster.context, environment['KUBECONFIG']].some(Boolean))
     return { outcome: 'failed', reason: 'the kubeconfig file for kubectl does not exist' };
-  if (!isInPod(cluster, environment)) return { outcome: 'no-cluster' };
-  return lookUpInPod(async () => openApiServer(context, cluster)(path));
+  if (isInPod(cluster, environment)) return lookUpInPod(async () => openApiServer(context, cluster)(path));
+  // The kubectl of k3s and similar distributions has a kubeconfig of its own. This command sends no request.
+  const current = await kubectl(['config', 'current-context']).catch(() => undefined);
+  return current?.isOk === true ? lookUpWithKubectl(path, kubectl) : { outcome: 'no-cluster' };
 }
 
 /**
  * Reads the binding with a pod's ServiceAccount. Kubernetes mounts a token into almost every pod, including CI runners in
- * unrelated clusters, so a failure only means that this pod was not set up to read the binding.
+ * unrelated clusters, and a NetworkPolicy may block the API server. So most failures only mean that this pod was not set
+ * up to read the binding. An API server that is overloaded or broken says nothing about that, and fails the lookup.
  * @param read - Returns the binding as JSON, or undefined if it does not exist.
  */
 export async function lookUpInPod(read: () => Promise<string | undefined>): Promise<BindingLookup> {
-  const binding = parseBinding((await read().catch(() => undefined)) ?? '');
+  const result = await read().catch((error: unknown) => ({ message: error instanceof Error ? error.message : '' }));
+  const overload = typeof result === 'object' ? /the API server returned (?:429|5\d\d)/.exec(result.message) : null;
+  if (overload !== null) return { outcome: 'failed', reason: overload[0] };
+  const binding = typeof result === 'string' ? parseBinding(result) : undefined;
   if (binding !== undefined) return { outcome: 'found', binding };
   return { outcome: 'no-access', reason: 'the ServiceAccount of this pod cannot read the binding' };
 }
 
-async function lookUpWithKubectl(path: string, cluster: ClusterChoice): Promise<BindingLookup> {
+async function lookUpWithKubectl(path: string, kubectl: Kubectl): Promise<BindingLookup> {
   try {
     // With --raw, kubectl sends one request and skips API discovery.
     const words = ['get', '--raw', path, `--request-timeout=${timeoutSeconds}s`];
-    const { isOk, stdout, stderr } = await kubectlOf(cluster)(words);
+    const { isOk, stdout, stderr } = await kubectl(words);
     return isOk ? parseKubectlOutput(stdout) : classifyKubectlFailure(stderr);
   } catch (error) {
     const reason =
