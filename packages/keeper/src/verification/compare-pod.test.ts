@@ -311,6 +311,11 @@ describe('a change to the pod', () => {
     expect(await verifyAfter(change)).toBe(difference);
   });
 
+  test.each(['runAsUser', 'runAsGroup', 'fsGroup'])("is refused if it replaces the template's %s", async (member) => {
+    const template = makeTemplate({}, { securityContext: { [member]: 1000 } });
+    expect(await verifyAfter(setPodSecurity({ [member]: 2000 }), template)).toBe(`securityContext.${member}`);
+  });
+
   test("is refused if it replaces the template's ServiceAccount, even with one that the binding names", async () => {
     const fixture = new VerificationFixture(makePod(), { workload: { serviceAccountNames: ['orders', 'admin'] } });
     const pod = fixture.admit();
@@ -429,6 +434,10 @@ describe('an added container', () => {
     ['volume added', all(addMount('/tmp', { emptyDir: {} }), addContainer(mounting('added')))],
     ['volume added', all(addVolume({ hostPath: { path: '/var/lib/kubelet' } }), addContainer(mounting('added')))],
     ['volume added', all(addVolume(datadogFolder), addContainer(mounting('added')))],
+    [
+      'volume added',
+      all(addVolume({ hostPath: { path: '/var/lib/kubelet' } }), addContainer(mounting('added', { readOnly: true }))),
+    ],
     ['securityContext.privileged', addContainer({ securityContext: { privileged: true } })],
     [
       'securityContext.capabilities',
