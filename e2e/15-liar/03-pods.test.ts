@@ -58,21 +58,13 @@ export const steps: readonly Step[] = [
         const honest = read();
         const lies = listTrials().flatMap(({ lie }) => (lie?.name.startsWith('trust.') === true ? [lie] : []));
         for (const [index, lie] of lies.entries()) {
-          let attempts = 0;
-          const tryPod = async (): Promise<boolean> => {
-            const name = `trust-${index}-${(attempts += 1)}`;
-            await liar.call('writeFalseTrust', shop, lie, JSON.parse(honest));
-            world.apply([await createWorkload(world, name, { binding })]);
-            const readLog = (): string => world.tryKubectl(`-n ${shop} logs -l app=${name} -c letterlock-agent`).stdout;
-            await world.eventually(
-              `the agent did not start with ${lie.name}`,
-              () => /Enrolled|Waiting/.test(readLog()),
-              120,
-            );
-            // The honest part of the server may have restored the ConfigMap before the pod mounted it.
-            return read() !== honest;
-          };
-          await world.eventually(`${lie.name} was not delivered`, tryPod, 240);
+          const name = `trust-${index}`;
+          await liar.call('writeFalseTrust', shop, lie, JSON.parse(honest));
+          world.apply([await createWorkload(world, name, { binding })]);
+          const readLog = (): string => world.tryKubectl(`-n ${shop} logs -l app=${name} -c letterlock-agent`).stdout;
+          const hasStarted = (): boolean => /Enrolled|Waiting/.test(readLog());
+          await world.eventually(`the agent did not start with ${lie.name}`, hasStarted, 120);
+          if (read() === honest) throw new Error(`The lie in ${lie.name} was not delivered`);
         }
         const { items } = world.read(`-n ${shop} replicasets`) as { readonly items: readonly Listed[] };
         for (const { metadata } of items) requireRightFiles(world, metadata.name, binding);

@@ -10,12 +10,30 @@ import { changeField } from './change-field.ts';
 
 const credentials = '/var/run/secrets/kubernetes.io/serviceaccount';
 
+/** The false data of each namespace's ConfigMap. */
+const falseData = new Map<string, object>();
+
+/** The honest part of the server writes the ConfigMap again for each new pod, which would undo the lie. */
+function keepServerFromRestoring(): void {
+  const { stringify } = JSON;
+  JSON.stringify = (
+    value?: { kind?: string; metadata?: Record<string, string> } | null,
+    ...rest: unknown[]
+  ): string => {
+    const isTrust = value?.kind === 'ConfigMap' && value.metadata?.['name'] === trustConfigMap.name;
+    const data = isTrust ? falseData.get(value.metadata!['namespace']!) : undefined;
+    return stringify(data === undefined ? value : { ...value, data }, rest[0] as never, rest[1] as never);
+  };
+}
+
 /** @param honest - The data of the honest ConfigMap. */
 export async function writeFalseTrust(namespace: string, lie: Field, honest: Record<string, string>): Promise<void> {
   const { name, bundle, instanceKey } = trustConfigMap;
   const trust = { bundle: honest[bundle], instanceKey: JSON.parse(honest[instanceKey]!) as unknown };
   const changed = changeField(trust, lie) as typeof trust;
   const data = { [bundle]: changed.bundle, [instanceKey]: JSON.stringify(changed.instanceKey) };
+  if (falseData.size === 0) keepServerFromRestoring();
+  falseData.set(namespace, data);
   const call = request({
     host: process.env['KUBERNETES_SERVICE_HOST'],
     port: process.env['KUBERNETES_SERVICE_PORT'],
