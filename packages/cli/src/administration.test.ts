@@ -119,7 +119,7 @@ describe('a new identity', () => {
         status: 4,
         stderr: expect.stringContaining('letterlock identity register'),
       });
-    expect(registered.stderr).toContain('use another key');
+    expect(registered.stderr).toContain('use a different key');
   });
 
   test('that is revoked cannot do anything any more', async () => {
