@@ -11,7 +11,7 @@ const defaultName = 'letterlock-keeper';
 export const verb = defineVerb({
   description:
     'Prints a Deployment, its ServiceAccount, its pinned injection settings, and a Role that lets it read pods, their logs, ' +
-    'their templates and bindings. Use it for GitOps or for a key on an HSM; otherwise "letterlock keeper install" is simpler. ' +
+    'their templates and bindings. Use it for GitOps or for a key on an HSM; otherwise "letterlock keeper install NAME" is simpler. ' +
     'The keeper trusts the service that is pinned here and the agent images that the installed chart lists now, so print and ' +
     'apply the manifest again after the chart is upgraded.',
   options: {

@@ -58,7 +58,7 @@ export function explainHolders(
   const next = {
     holders_not_named: 'name them with --to, by their ids',
     once_needs_pod: 'wait for that pod with --wait-for-pods',
-    holders_absent: `start a keeper ("letterlock keeper install" or "letterlock keep --binding ${namespace}/${binding}"), or have a reader run "letterlock secret read NAME --binding ${namespace}/${binding}", then write again`,
+    holders_absent: `start a keeper ("letterlock keeper install NAME --binding ${namespace}/${binding} --namespace NAMESPACE" or "letterlock keep --binding ${namespace}/${binding}"), or have a reader run "letterlock secret read NAME --binding ${namespace}/${binding}", then write again`,
     holders_not_listed: `${check}; then name the right ones with --to`,
   }[String(reason)];
   return next === undefined ? undefined : new CommandError('usage', message, next, error);
