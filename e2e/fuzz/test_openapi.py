@@ -70,7 +70,7 @@ REACHED: dict[str, tuple[set[int], set[int], set[int]]] = {
 }
 # Only Kubernetes gives these something to answer with; elsewhere they are 404. They are reached by the server's own tests with
 # witnesses (packages/server/src/testing/workloads-server.test.ts) and by the stories on a real cluster.
-IN_KUBERNETES = {"binding", "bindingKey", "bundle", "enrol", "keyRequests", "passKeys", "tokenWriter"}
+IN_KUBERNETES = {"binding", "bindingKey", "bundle", "enrol", "keyRequests", "passKeys", "passPlan", "tokenWriter"}
 WHILE_SEALED = {"state", "nonce", "openapi", "unsealStatus", "init", "unseal"}
 
 NAMES = st.from_regex(r"[a-z][a-z0-9_]{0,8}", fullmatch=True)
