@@ -10,7 +10,7 @@ interface SecretName {
 
 interface Report extends SecretName {
   problem: AgentProblem | undefined;
-  /** What the service has stored. `unknown` follows a report that may or may not have arrived. */
+  /** The report that the service has stored. `unknown` follows a report that may or may not have arrived. */
   stored: AgentProblem | 'unknown' | undefined;
 }
 

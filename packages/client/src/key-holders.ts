@@ -62,7 +62,7 @@ export interface KeyHolders extends Pick<BindingKey, 'secrets' | 'atSeconds'> {
 /** What a binding's secret is encrypted to. */
 export type BindingTarget = BindingKey | KeyHolders;
 
-/** What the writer knows about the holders of a binding's key, from any source other than the service. */
+/** The writer's knowledge of the holders of a binding's key, from any source other than the service. */
 export interface ExpectedHolders {
   /** The identity ids of the binding's keepers or readers. The secret is encrypted only to them. Required if they hold the key. */
   readonly to?: readonly string[] | undefined;

@@ -40,7 +40,7 @@ export interface LeftRecordsOptions {
   readonly damaged: (error: ProblemError) => void;
 }
 
-/** What the polls so far have observed about one replica. */
+/** The state of one replica, as observed by the polls so far. */
 interface WatchedReplica {
   /** The revision of the replica's register entry, which changes with each of its checkpoints. */
   readonly modRevision: number;

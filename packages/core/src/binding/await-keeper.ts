@@ -27,13 +27,13 @@ interface RefusalContext {
   readonly recreate: string;
 }
 
-/** What an agent reports when the service offers a secret that no signed plan allows. */
+/** The problem that an agent reports when the service offers a secret that no signed plan allows. */
 export const missingPlanProblem = 'not_in_plan' satisfies AgentProblem;
 
 /** A running keeper usually answers within a second. */
 const quietSeconds = 10;
 
-/** What the keeper found, and what to do about it. */
+/** The cause of a keeper's refusal, and its remedy. */
 const refusals: Readonly<Record<KeeperRefusal, (context: RefusalContext) => string>> = {
   pod_gone: ({ pod }) => `it finds no pod ${pod} with this UID. Check that the keeper uses this cluster's API server`,
   pod_not_selected: ({ pod, binding }) =>

@@ -23,7 +23,7 @@ export interface ObservedRefusal {
   readonly reason: string;
   /** Digest of the image that the agent runs, as `sha256:<hex>`. */
   readonly image: string | undefined;
-  /** What was changed in the agent's container, and what to do about it. */
+  /** The change that was found in the agent's container, and its remedy. */
   readonly change?: string;
 }
 
@@ -46,7 +46,7 @@ export interface RecipientDecision extends ObservedRecipient {
   readonly isStarting: boolean;
 }
 
-/** What stands between the pod and its secrets. */
+/** The reason why the pod does not have its secrets. */
 interface Obstacles {
   readonly untrusted: readonly Rejection[];
   readonly rejected: readonly Rejection[];
