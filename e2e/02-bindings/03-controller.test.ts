@@ -221,7 +221,7 @@ export const steps: readonly Step[] = [
         bindingObject(shop, pipeline, { secrets: [{ name: 'db', keys: ['username', 'password', 'token'], files }] }),
       ]);
       world.kubectl(`${inShop} delete pod -l app=orders --timeout=60s`, { seconds: 70 });
-      await waitForEvent(world, 'KeysMissing', writeCommand);
+      await waitForEvent(world, 'KeysMissing', writeCommand.replace('write', 'update'));
       await waitForCondition(world, 'Delivered', 'False KeysMissing');
     },
   },

@@ -45,7 +45,7 @@ export function buildSecret(
   const { keys, asSecret } = wanted;
   const missing = keys.filter((key) => !values.has(key));
   if (missing.length > 0) {
-    const message = `${wanted.name} was written without ${missing.slice(0, 4).join(', ')}, which the binding requires: letterlock secret write ${wanted.name} --binding ${namespace}/${name}`;
+    const message = `${wanted.name} was written without ${missing.slice(0, 4).join(', ')}, which the binding requires: letterlock secret update ${wanted.name} --binding ${namespace}/${name}`;
     throw new PublishError('KeysMissing', message);
   }
   return {

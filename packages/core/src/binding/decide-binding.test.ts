@@ -316,7 +316,7 @@ describe('decideBinding()', () => {
   test('names the keys that pods reported as missing, with the command that writes them', () => {
     const secrets = [{ ...observed.secrets![0]!, missing: ['password'] }];
     const message =
-      'db was written without password, which the binding requires: letterlock secret write db --binding shop/orders-db';
+      'db was written without password, which the binding requires: letterlock secret update db --binding shop/orders-db';
     expect(findCondition({ secrets }, 'Populated')).toMatchObject({ status: 'False', reason: 'KeysMissing', message });
     expect(decideBinding(binding, { ...observed, secrets }).waiting?.reason).toBe('KeysMissing');
   });

@@ -53,7 +53,11 @@ export function findWaiting(
   }
   const lacking = secrets.find(({ missing = [] }) => missing.length > 0);
   if (lacking !== undefined) {
-    const message = `${lacking.name} was written without ${lacking.missing!.join(', ')}, which the binding requires: ${formatWriteCommand(place, lacking)}`;
+    // A one-time secret has no stored version whose other keys an update could carry over.
+    const command = binding.secrets.some(({ name, opens }) => name === lacking.name && opens === 'Once')
+      ? formatWriteCommand(place, lacking)
+      : `letterlock secret update ${lacking.name} --binding ${place}`;
+    const message = `${lacking.name} was written without ${lacking.missing!.join(', ')}, which the binding requires: ${command}`;
     return { reason: 'KeysMissing', message };
   }
   return undefined;
