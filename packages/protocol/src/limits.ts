@@ -11,6 +11,11 @@ export const limits = {
   contentBytes: 524_288,
   /** The maximum total size of a binding's secrets, and of the files that a pod receives from one binding. */
   bindingBytes: 1_048_576,
+  /**
+   * The size of a SecretEnvelope's `spec` as JSON. `kubectl apply` copies the whole object into an annotation, and the
+   * API server limits an object's annotations to 262,144 bytes.
+   */
+  secretEnvelopeBytes: 250_000,
   envelopeHeaderBytes: 8192,
   slotsPerEnvelope: 16,
   /** The maximum number of pods that one response to a keeper lists as waiting for decryption keys. */

@@ -14,7 +14,7 @@ import {
   type KeyHolder,
   type LabelSelector,
 } from '@letterlock/protocol';
-import type { AsSecret, LiveBinding, LiveSecret, SecretTemplate } from '../policy/live-binding.ts';
+import type { AsSecret, KeyHolderIdentity, LiveBinding, LiveSecret, SecretTemplate } from '../policy/live-binding.ts';
 
 /** A parsed SecretBinding, with its access rules and its settings for files and retention. */
 export interface Binding extends Required<Omit<LiveBinding, 'selectsPod' | 'secrets'>> {
@@ -87,6 +87,7 @@ function parseBinding(object: Fields): Binding | { readonly fault: InvalidBindin
   if (new Set(files.map(({ path }) => path)).size !== files.length) return { fault: 'PathRepeated' };
   const writers = (spec['writers'] ?? {}) as Fields;
   const delivery = (spec['delivery'] ?? {}) as Fields;
+  const shared = requireStrings(workload['shareEarlierValuesWith'] ?? []);
   return {
     namespace: requireString(metadata['namespace']),
     name: requireString(metadata['name']),
@@ -94,18 +95,18 @@ function parseBinding(object: Fields): Binding | { readonly fault: InvalidBindin
     generation: Number(metadata['generation']),
     isTerminating: metadata['deletionTimestamp'] !== undefined,
     keyHeldBy,
-    holders: holders.map((each) => ({
-      name: requireString(each['name']),
-      thumbprint: requireString(each['thumbprint']),
-    })),
+    holders: holders.map(parseIdentity),
+    recipients: isForReaders ? [] : ((spec['recipients'] ?? []) as readonly Fields[]).map(parseIdentity),
     serviceAccountNames,
+    sharedWith: serviceAccountNames.filter((name) => keyHeldBy === 'Service' && shared.includes(name)),
     podSelector: workload['podSelector'] as LabelSelector | undefined,
-    secrets: secrets.map(({ name, keys, opens, ttl, asSecret }) => ({
+    secrets: secrets.map(({ name, keys, opens, ttl, asSecret, allowCopyFrom }) => ({
       name: requireString(name),
       keys: requireStrings(keys),
       opens: opens === 'Once' ? 'Once' : 'Unlimited',
       ...(ttl === undefined ? {} : { ttlSeconds: parseDuration(requireString(ttl)) }),
       ...(asSecret === undefined ? {} : { asSecret: parseAsSecret(asSecret as Fields) }),
+      ...(allowCopyFrom === undefined ? {} : { allowCopyFrom: parseCopySource(allowCopyFrom as Fields) }),
     })),
     writers: {
       serviceAccounts: ((writers['serviceAccounts'] ?? []) as readonly Fields[]).map((each) => ({
@@ -128,6 +129,14 @@ function parseBinding(object: Fields): Binding | { readonly fault: InvalidBindin
     retainSeconds: spec['deletionPolicy'] === 'Purge' ? 0 : parseDuration(requireString(spec['retainFor'] ?? '168h')),
     readyWhen: (spec['readyWhen'] ?? 'Accepted') as Binding['readyWhen'],
   };
+}
+
+function parseIdentity({ name, thumbprint }: Fields): KeyHolderIdentity {
+  return { name: requireString(name), thumbprint: requireString(thumbprint) };
+}
+
+function parseCopySource({ binding, secret }: Fields): NonNullable<LiveSecret['allowCopyFrom']> {
+  return { binding: requireString(binding), secret: requireString(secret) };
 }
 
 function parseAsSecret({ name, publish, type, labels, annotations, templates }: Fields): AsSecret {

@@ -61,10 +61,25 @@ export interface KeysForStoring {
   readonly toNumber: number;
 }
 
+/** The operations on the envelope key, the long-lived key pair to which SecretEnvelopes are encrypted. */
+export interface EnvelopeKeyAccess {
+  /**
+   * Returns the public key of the newest generation. Creates the first generation if there is none.
+   * @throws 'unavailable'
+   */
+  ensureCurrent(): Promise<SealingKey>;
+  /**
+   * Returns the private key with this thumbprint, or undefined if it was retired or belongs to another installation.
+   * @throws 'unavailable'
+   */
+  findOpeningKey(keyId: string): Promise<OpeningKey | undefined>;
+}
+
 /** The dependencies that exist only in an installation with SecretBindings. */
 export interface BindingSupport {
   readonly trustDomain: string;
   readonly keys: BindingSlotKeys;
+  readonly envelopeKeys?: EnvelopeKeyAccess;
   /**
    * Returns the public keys (keyset) of the pod with this key id, if that pod is waiting for the one-time secret at
    * this path. If this function is absent, no pod counts as waiting.

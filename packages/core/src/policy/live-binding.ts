@@ -40,6 +40,16 @@ export interface LiveBinding {
    */
   readonly holders?: readonly KeyHolderIdentity[];
   /**
+   * The identities that may read the secrets besides the pods, if `keyHeldBy` is `Service` or `Pod`. With `Reader`,
+   * the binding's recipients are its `holders`, and this list is empty.
+   */
+  readonly recipients?: readonly KeyHolderIdentity[];
+  /**
+   * The names in `serviceAccountNames` whose pods also receive the values that were written before the name was added.
+   * The list is empty unless `keyHeldBy` is `Service`.
+   */
+  readonly sharedWith?: readonly string[];
+  /**
    * The exact names of the ServiceAccounts whose pods the binding selects. The ServiceAccounts are in the binding's
    * namespace.
    */
@@ -79,6 +89,8 @@ export interface LiveSecret {
   readonly ttlSeconds?: number;
   /** The Kubernetes Secret that this secret stands in for, if any. */
   readonly asSecret?: AsSecret;
+  /** The secret in the same namespace that this secret's writers may copy into it. */
+  readonly allowCopyFrom?: { readonly binding: string; readonly secret: string };
 }
 
 /** The Kubernetes Secret that a binding's secret stands in for. */

@@ -25,6 +25,10 @@ export interface VersionRecord extends EnvelopeRecord {
    */
   readonly state: 'STORED' | 'EXPIRED' | 'DESTROYED';
   readonly ver: number;
+  /** The hash of the header of the SecretEnvelope from which the version was stored, if it came from one. */
+  readonly sourceEnvelope?: string | undefined;
+  /** The time at which the writer signed that SecretEnvelope. */
+  readonly signedAt?: number | undefined;
 }
 
 /**
@@ -82,6 +86,8 @@ export function formatListedName(parent: string | undefined, path: string): stri
 const { shorten, expand } = createFieldNameCodec<VersionRecord & { readonly v: number }>({
   ...storedNames,
   rcp: 'recipients',
+  sat: 'signedAt',
+  src: 'sourceEnvelope',
   ver: 'ver',
 });
 
