@@ -5,7 +5,7 @@
  */
 import { envelope, type Envelope } from '../api/bodies.ts';
 import type { JcsObject } from '../encoding/jcs.ts';
-import { encodeUtf8 } from '../encoding/utf8-text.ts';
+import { encodeUtf8 } from '../encoding/jcs.ts';
 
 /** The `spec` of a SecretEnvelope. Only `header`, `payload` and `slots` are covered by the signature. */
 export interface SecretEnvelopeSpec {
