@@ -373,7 +373,7 @@ spec:
                     - Delivered
                   type: string
                 recipients:
-                  description: The people or programs that can read the secrets with "letterlock secret read --binding" when keyHeldBy is `Reader`. Each is identified by its public key.
+                  description: The people or programs that can read the secrets with "letterlock secret read --binding". Each is identified by its public key. With keyHeldBy `Service`, they can read every stored version. With `Pod` or `Reader`, they can read the versions that are written after they were added. Unless keyHeldBy is `Reader`, adding a recipient requires permission to create pods in the namespace.
                   items:
                     properties:
                       name:
@@ -407,6 +407,24 @@ spec:
                   description: The secrets that writers supply and pods receive.
                   items:
                     properties:
+                      allowCopyFrom:
+                        description: Lets the writers of this secret copy another secret of the same namespace into it, without reading the values. "letterlock secret copy" sets this field, and removes it again. Setting it requires permission to create pods in the namespace.
+                        properties:
+                          binding:
+                            description: The binding that has the source, or had it before the binding was deleted.
+                            maxLength: 63
+                            pattern: ^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$
+                            type: string
+                          secret:
+                            description: The name of the source in that binding.
+                            maxLength: 63
+                            pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?$
+                            type: string
+                        required:
+                          - binding
+                          - secret
+                        type: object
+                        x-kubernetes-map-type: atomic
                       asSecret:
                         description: Makes the secret stand in for a Kubernetes Secret. In the injected pods that the binding selects, every reference to that Secret receives this secret's values, and no Secret object exists. Changing this field affects only new pods. With `publish`, a Secret object is created instead.
                         properties:
@@ -648,6 +666,15 @@ spec:
                       minItems: 1
                       type: array
                       x-kubernetes-list-type: set
+                    shareEarlierValuesWith:
+                      description: The names in serviceAccountNames whose pods also receive the values that were written before the name was added. Adding a name requires permission to create pods in the namespace.
+                      items:
+                        maxLength: 253
+                        pattern: ^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$
+                        type: string
+                      maxItems: 16
+                      type: array
+                      x-kubernetes-list-type: set
                   required:
                     - serviceAccountNames
                   type: object
@@ -747,8 +774,14 @@ spec:
                   rule: self.secrets.all(s, !has(s.asSecret) || self.secrets.exists_one(o, has(o.asSecret) && o.asSecret.name == s.asSecret.name))
                 - message: 'spec.keepers: is required when keyHeldBy is Pod, unless every secret opens once, and is not allowed for Service or Reader'
                   rule: 'self.keyHeldBy == ''Pod'' ? has(self.keepers) || self.secrets.all(s, has(s.opens) && s.opens == ''Once'') : !has(self.keepers)'
-                - message: 'spec.recipients: is required when keyHeldBy is Reader, and not allowed otherwise'
-                  rule: (self.keyHeldBy == 'Reader') == has(self.recipients)
+                - message: 'spec.recipients: is required when keyHeldBy is Reader'
+                  rule: self.keyHeldBy != 'Reader' || has(self.recipients)
+                - message: 'spec.recipients: a binding can have at most 16 keepers and recipients together'
+                  rule: '!has(self.keepers) || !has(self.recipients) || size(self.keepers) + size(self.recipients) <= 16'
+                - message: 'spec.workload.shareEarlierValuesWith: is allowed only when keyHeldBy is Service; keepers pass the current values to every pod that the binding selects'
+                  rule: self.keyHeldBy == 'Service' || !self.?workload.?shareEarlierValuesWith.hasValue()
+                - message: 'spec.secrets: allowCopyFrom is allowed only when keyHeldBy is Service; otherwise a keeper or recipient of the source makes the copy'
+                  rule: self.keyHeldBy == 'Service' || !self.secrets.exists(s, has(s.allowCopyFrom))
                 - message: 'spec.secrets: "opens: Once" is not allowed when keyHeldBy is Reader; send the reader a one-time secret with "letterlock wrap" instead'
                   rule: self.keyHeldBy != 'Reader' || !self.secrets.exists(s, has(s.opens) && s.opens == 'Once')
                 - message: 'spec.secrets: "opens: Once" needs exactly one entry in spec.workload.serviceAccountNames'

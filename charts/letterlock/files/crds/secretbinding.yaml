@@ -66,8 +66,14 @@ spec:
                     ? has(self.keepers) || self.secrets.all(s, has(s.opens) && s.opens == 'Once')
                     : !has(self.keepers)
                   message: 'spec.keepers: is required when keyHeldBy is Pod, unless every secret opens once, and is not allowed for Service or Reader'
-                - rule: (self.keyHeldBy == 'Reader') == has(self.recipients)
-                  message: 'spec.recipients: is required when keyHeldBy is Reader, and not allowed otherwise'
+                - rule: self.keyHeldBy != 'Reader' || has(self.recipients)
+                  message: 'spec.recipients: is required when keyHeldBy is Reader'
+                - rule: '!has(self.keepers) || !has(self.recipients) || size(self.keepers) + size(self.recipients) <= 16'
+                  message: 'spec.recipients: a binding can have at most 16 keepers and recipients together'
+                - rule: self.keyHeldBy == 'Service' || !self.?workload.?shareEarlierValuesWith.hasValue()
+                  message: 'spec.workload.shareEarlierValuesWith: is allowed only when keyHeldBy is Service; keepers pass the current values to every pod that the binding selects'
+                - rule: self.keyHeldBy == 'Service' || !self.secrets.exists(s, has(s.allowCopyFrom))
+                  message: 'spec.secrets: allowCopyFrom is allowed only when keyHeldBy is Service; otherwise a keeper or recipient of the source makes the copy'
                 - rule: self.keyHeldBy != 'Reader' || !self.secrets.exists(s, has(s.opens) && s.opens == 'Once')
                   message: 'spec.secrets: "opens: Once" is not allowed when keyHeldBy is Reader; send the reader a one-time secret with "letterlock wrap" instead'
                 - rule: >-
@@ -112,6 +118,14 @@ spec:
                             message: 'CrossNamespaceForbidden: expected the plain name of a ServiceAccount in the namespace of the binding'
                           - rule: "self.matches('^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$') || self.contains('/') || self.contains(':')"
                             message: expected the name of a ServiceAccount
+                    shareEarlierValuesWith:
+                      type: array
+                      description: >-
+                        The names in serviceAccountNames whose pods also receive the values that were written before the
+                        name was added. Adding a name requires permission to create pods in the namespace.
+                      maxItems: 16
+                      x-kubernetes-list-type: set
+                      items: { type: string, maxLength: 253, pattern: '^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$' }
                     podSelector:
                       type: object
                       description: >-
@@ -177,8 +191,10 @@ spec:
                 recipients:
                   type: array
                   description: >-
-                    The people or programs that can read the secrets with "letterlock secret read --binding" when
-                    keyHeldBy is `Reader`. Each is identified by its public key.
+                    The people or programs that can read the secrets with "letterlock secret read --binding". Each is
+                    identified by its public key. With keyHeldBy `Service`, they can read every stored version. With
+                    `Pod` or `Reader`, they can read the versions that are written after they were added. Unless
+                    keyHeldBy is `Reader`, adding a recipient requires permission to create pods in the namespace.
                   minItems: 1
                   maxItems: 16
                   x-kubernetes-list-type: map
@@ -227,6 +243,25 @@ spec:
                           type: string
                           maxLength: 253
                           pattern: '^([-_a-zA-Z0-9]|[.][-_a-zA-Z0-9]|[.][.][-._a-zA-Z0-9])[-._a-zA-Z0-9]*$'
+                      allowCopyFrom:
+                        type: object
+                        description: >-
+                          Lets the writers of this secret copy another secret of the same namespace into it, without
+                          reading the values. "letterlock secret copy" sets this field, and removes it again. Setting it
+                          requires permission to create pods in the namespace.
+                        required: [binding, secret]
+                        x-kubernetes-map-type: atomic
+                        properties:
+                          binding:
+                            type: string
+                            description: The binding that has the source, or had it before the binding was deleted.
+                            maxLength: 63
+                            pattern: '^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$'
+                          secret:
+                            type: string
+                            description: The name of the source in that binding.
+                            maxLength: 63
+                            pattern: '^[a-z0-9]([a-z0-9-]*[a-z0-9])?$'
                       maxBytes:
                         type: integer
                         format: int64
