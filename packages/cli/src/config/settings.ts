@@ -18,7 +18,7 @@ export interface GlobalOptions {
   readonly dial?: readonly string[];
   readonly key?: string;
   readonly trust?: string;
-  readonly output?: 'table' | 'json';
+  readonly output?: string;
   /** Whether `--json` was given, which is short for `--output json`. */
   readonly json?: boolean;
   readonly quiet?: boolean;

@@ -194,7 +194,7 @@ describe('letterlock secret write --binding', () => {
     { line: `${place} --generate password`, message: 'expected KEY:LENGTH' },
     { line: `${place} --generate a:32 a:32`, message: 'a is given twice' },
     { line: `${place} --generate a/b:32`, message: 'a key may contain only letters' },
-    { line: `${place} --from-file password`, message: 'expected KEY=FILE' },
+    { line: `${place} --from-file password=`, message: 'expected KEY=FILE' },
     { line: `${place} --from-env-file -`, message: 'line 2 is not KEY=VALUE', input: 'a=b\nnothing\n' },
     { line: `${place} --generate a:32 --to bob`, message: 'no identity is pinned under this name' },
     { line: `${place} --generate a:32 --expires 3d`, message: '--expires cannot be used with --binding' },

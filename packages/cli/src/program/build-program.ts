@@ -9,7 +9,8 @@ import {
 } from './command-catalog.ts';
 import { catalog } from './command-table.ts';
 import { globalOptions } from './global-options.ts';
-import type { Command, Examples } from './command.ts';
+import { repeatedOptions, type Command, type Examples } from './command.ts';
+import { createUsageError } from '../errors/exit-status.ts';
 import { version } from '../version.ts';
 
 export const programExamples: Examples = {
@@ -24,6 +25,9 @@ export const programExamples: Examples = {
  * following command name as another value.
  */
 const repeatable: ReadonlySet<string> = new Set(['address', 'dial']);
+
+/** The values of `--output` that every command accepts. */
+const commonFormats = ['table', 'json'];
 
 const collect = (value: string, before: readonly string[] | undefined): readonly string[] => [...(before ?? []), value];
 
@@ -54,7 +58,7 @@ export async function buildProgram(words: ReadonlySet<string>, run: RunCommand):
   for (const [flags, help] of Object.entries(globalOptions)) {
     const option = new Option(flags, help);
     const name = option.attributeName();
-    if (name === 'output') option.choices(['table', 'json']);
+    if (name === 'output') option.choices(commonFormats);
     if (repeatable.has(name)) option.argParser(collect);
     program.addOption(option);
   }
@@ -67,14 +71,14 @@ export async function buildProgram(words: ReadonlySet<string>, run: RunCommand):
       const own = parsers.get(first) ?? program.command(first).description(summaries.get(first)!);
       parsers.set(first, own);
       const parser = word === undefined ? own : own.command(word).description(entry.summary);
-      if (words.has(first) && (word === undefined || words.has(word))) await loadCommand(parser, entry, run);
+      if (words.has(first) && (word === undefined || words.has(word))) await loadCommand(program, parser, entry, run);
     }
   }
   return program;
 }
 
 /** Loads a command, and adds its arguments, options, help and action to its parser. */
-async function loadCommand(parser: Parser, entry: CommandEntry, run: RunCommand): Promise<void> {
+async function loadCommand(program: Parser, parser: Parser, entry: CommandEntry, run: RunCommand): Promise<void> {
   const command = await entry.load();
   if (command.description !== undefined) parser.description(`${entry.summary}.\n\n${command.description}`);
   for (const [name, help] of Object.entries(command.arguments ?? {})) parser.argument(name, help);
@@ -83,8 +87,12 @@ async function loadCommand(parser: Parser, entry: CommandEntry, run: RunCommand)
     // This option allows only one value. Collect every occurrence of the option, so that `readListOptions` can reject a
     // second value. Commander would silently keep only the last value.
     if (command.singleValued?.[option.long!] !== undefined) option.argParser(collect);
+    if (repeatedOptions.some((name) => name === option.long)) option.argParser(collect);
     parser.addOption(option);
   }
+  const formats = [...commonFormats, ...(command.outputFormats ?? [])];
+  const output = program.options.find(({ long }) => long === '--output')!;
+  output.choices([...new Set([...output.argChoices!, ...formats])]);
   if (command.details !== undefined) parser.addHelpText('after', `\n${await command.details()}`);
   parser.addHelpText('after', formatExamples(command.examples));
   if (command.isPassThrough === true) {
@@ -96,7 +104,12 @@ async function loadCommand(parser: Parser, entry: CommandEntry, run: RunCommand)
     run: (context, input) =>
       command.run(context, { ...input, options: readListOptions(context, command, input.options) }),
   };
-  parser.action(() => run(withLists, parser));
+  parser.action(() => {
+    // An argument can be the name of another command, and that command's formats are then among the choices too.
+    if (!formats.includes(program.opts<{ output?: string }>().output ?? 'table'))
+      throw createUsageError(`Cannot use --output: expected one of ${formats.join(', ')}`, 'see --help');
+    return run(withLists, parser);
+  });
 }
 
 function formatExamples(examples: Examples): string {

@@ -5,10 +5,16 @@ import type { Context } from './context.ts';
 export type OptionSpecs = Readonly<Record<string, string>>;
 
 /**
+ * The options that take one value each time and may be repeated, as in kubectl. Unlike a list option, such an option
+ * never takes the words that follow its value, and the parser does not split its value at commas or spaces.
+ */
+export const repeatedOptions = ['--from-literal', '--from-env-file'] as const;
+
+/**
  * The type of an option's value. `--to <id...>` gives an array and `--file <path>` a string, or undefined if the option
  * is absent. `--force` and `--no-ack` give a boolean.
  */
-type ValueOf<F extends string> = F extends `${string}<${string}...>`
+type ValueOf<F extends string> = F extends `${string}<${string}...>` | `${(typeof repeatedOptions)[number]} <${string}`
   ? readonly string[] | undefined
   : F extends `${string}<${string}>`
     ? string | undefined
@@ -41,6 +47,8 @@ export interface Command<O extends OptionSpecs = OptionSpecs> {
    * shown if the user gives several values. For every other option that is not a list, the last value wins.
    */
   readonly singleValued?: Readonly<Record<string, string>>;
+  /** The values that `--output` accepts in addition to `table` and `json`. See `Output.format`. */
+  readonly outputFormats?: readonly string[];
   readonly examples: Examples;
   /** Builds additional help text. This function is called only when the command line names this command. */
   readonly details?: () => Promise<string>;

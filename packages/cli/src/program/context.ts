@@ -80,6 +80,7 @@ export function createProcessContext(options: GlobalOptions, signals: Signals): 
   const isQuiet = options.quiet === true;
   const output = new Output({
     isJson: options.output === 'json' || options.json === true,
+    format: options.output,
     isQuiet,
     write: (text) => process.stdout.write(text),
     writeNote: (text) => process.stderr.write(text),

@@ -92,6 +92,12 @@ describe('list options', () => {
     await expect(parse(...words)).rejects.toThrow('this command takes one value, and several were given');
   });
 
+  test('collects repeated literals without splitting them, and without taking the argument that follows', async () => {
+    const parsed = await parse('secret', 'write', '--from-literal=a=1, 2', '--from-literal', 'b=', 'db');
+
+    expect(parsed).toMatchObject({ fromLiteral: ['a=1, 2', 'b='], arguments: ['db'] });
+  });
+
   test('lets the last value win for an option that is not a list', async () => {
     const parsed = await parse('wrap', '--to', 'bob', '--to', 'bob', '--path', 'a', '--path', 'b,c');
 

@@ -8,7 +8,7 @@ import { Option } from 'commander';
 import type { Context } from './context.ts';
 import { createUsageError } from '../errors/exit-status.ts';
 import { isIdentityId } from '../state/known-identities.ts';
-import type { Command } from './command.ts';
+import { repeatedOptions, type Command } from './command.ts';
 
 type ListContext = Pick<Context, 'knownIdentities'>;
 
@@ -21,8 +21,7 @@ type IsKnownValue = (text: string, context: ListContext) => boolean;
 const isKnownName: IsKnownValue = (text, { knownIdentities }) =>
   isIdentityId(text) || /^spiffe:\/\/[^,\s]+$/.test(text) || Object.hasOwn(knownIdentities.names(), text);
 const isKnownFile: IsKnownValue = (text) => text === '-' || existsSync(text);
-const isKnownKeyAndFile: IsKnownValue = (text, context) =>
-  text.includes('=') && isKnownFile(text.slice(text.indexOf('=') + 1), context);
+const isKnownKeyAndFile: IsKnownValue = (text, context) => isKnownFile(text.slice(text.indexOf('=') + 1), context);
 
 /**
  * The functions that recognise a single value that contains commas or spaces, such as a file name, so that the value is
@@ -52,6 +51,7 @@ export function readListOptions<T extends Readonly<Record<string, unknown>>>(
     const words = values[option.attributeName()];
     if (!Array.isArray(words)) continue;
     const name = option.long!;
+    if (repeatedOptions.some((repeated) => repeated === name)) continue;
     const isKnown = literalValues[name] ?? literalValues[flags.slice(flags.indexOf('<'))];
     const entries = splitList(name, words as readonly string[], isKnown && ((text) => isKnown(text, context)));
     const advice = singleValued[name];

@@ -1,10 +1,10 @@
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { PassThrough } from 'node:stream';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import type { Context } from '../program/context.ts';
-import { readSecretValues } from './secret-values.ts';
+import { readSecretValues, type ValueSources } from './secret-values.ts';
 
 let folder: string;
 beforeAll(() => {
@@ -21,7 +21,7 @@ async function read(
   writeFileSync(file, content);
   const warnings: string[] = [];
   const context = { output: { warn: (text: string) => warnings.push(text) } } as unknown as Context;
-  const values = await readSecretValues(context, { generate: [], fromFile: [], fromEnvFile: file });
+  const values = await readSecretValues(context, { generate: [], fromFile: [], fromEnvFile: [file] });
   return {
     values: Object.fromEntries([...values].map(([key, value]) => [key, Buffer.from(value).toString()])),
     warnings,
@@ -122,5 +122,53 @@ describe('readSecretValues() from an env file', () => {
     { name: 'a repeated key', content: 'A=1\nexport A=2', says: 'the key A is given twice' },
   ])('refuses $name', async ({ content, says }) => {
     await expect(read(content)).rejects.toThrow(says);
+  });
+});
+
+describe('readSecretValues() with the forms of kubectl', () => {
+  const at = (name: string): string => join(folder, name);
+  beforeAll(() => {
+    for (const name of ['tls/sub', 'empty', 'odd']) mkdirSync(at(name), { recursive: true });
+    const files = { 'tls/b.key': 'key\n', 'tls/a.crt': 'crt', 'odd/a b': '', 'a.env': 'A=1', 'b.env': 'B=2' };
+    for (const [name, content] of Object.entries(files)) writeFileSync(at(name), content);
+    symlinkSync(at('a.env'), at('tls/link'));
+  });
+  async function readText(from: ValueSources): Promise<string[]> {
+    const values = await readSecretValues({} as Context, from);
+    return Array.from(values, ([key, value]) => `${key}:${Buffer.from(value).toString()}`);
+  }
+
+  test('splits a literal only at its first equals sign, and accepts an empty value', async () => {
+    expect(await readText({ fromLiteral: ['a=x,b=y z', 'b===', 'c='] })).toEqual(['a:x,b=y z', 'b:==', 'c:']);
+  });
+
+  test('names a key after its file unless the key is given', async () => {
+    expect(await readText({ fromFile: [at('a.env'), `k=${at('b.env')}`] })).toEqual(['a.env:A=1', 'k:B=2']);
+  });
+
+  test('reads only the regular files of a directory', async () => {
+    expect(await readText({ fromFile: [at('tls')] })).toEqual(['a.crt:crt', 'b.key:key\n']);
+  });
+
+  test('reads several env files, whether repeated or separated by commas', async () => {
+    expect(await readText({ fromEnvFile: [at('a.env'), at('b.env')] })).toEqual(['A:1', 'B:2']);
+    expect(await readText({ fromEnvFile: [`${at('a.env')},${at('b.env')}`] })).toEqual(['A:1', 'B:2']);
+  });
+
+  test.each([
+    { name: 'a literal without a key', from: () => ({ fromLiteral: ['hunter2'] }), says: 'expected KEY=VALUE' },
+    { name: 'a literal with an empty key', from: () => ({ fromLiteral: ['=hunter2'] }), says: 'expected KEY=VALUE' },
+    { name: 'a literal with an invalid key', from: () => ({ fromLiteral: ['hunter2!=x'] }), says: 'a key may contain' },
+    { name: 'a literal that is not UTF-8', from: () => ({ fromLiteral: ['a=hunter2\ufffd'] }), says: 'not UTF-8' },
+    { name: 'a repeated key', from: () => ({ fromLiteral: ['a=hunter2'], generate: ['a:16'] }), says: 'given twice' },
+    { name: 'standard input without a key', from: () => ({ fromFile: ['-'] }), says: 'expected KEY=FILE' },
+    { name: 'a key for a directory', from: () => ({ fromFile: [`k=${at('tls')}`] }), says: 'is a directory' },
+    { name: 'an empty directory', from: () => ({ fromFile: [at('empty')] }), says: 'has no regular files' },
+    { name: 'a file name that is no key', from: () => ({ fromFile: [at('odd')] }), says: 'a b is not a valid key' },
+  ])('refuses $name without showing a value', async ({ from, says }) => {
+    const message = await readText(from()).catch((error: Error) => error.message);
+
+    expect(message).toContain(says);
+    expect(message).not.toContain('hunter2');
   });
 });

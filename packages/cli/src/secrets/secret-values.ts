@@ -1,26 +1,34 @@
 /**
- * Collects the values of a binding's secret, which are generated, read from files, or typed at a terminal.
+ * Collects the values of a binding's secret, which are generated, given as options, read from files, or typed.
  * @module
  */
 import { randomInt } from 'node:crypto';
+import { existsSync, readdirSync, statSync } from 'node:fs';
+import { basename, join } from 'node:path';
 import { isSecretMapKey } from '@letterlock/crypto';
 import { encodeUtf8, limits, toUtf8 } from '@letterlock/protocol';
 import type { Context } from '../program/context.ts';
+import type { OptionSpecs, OptionValues } from '../program/command.ts';
+import { splitList } from '../program/list-options.ts';
+import { isPipePath } from '../errors/displayable-values.ts';
 import { createUsageError } from '../errors/exit-status.ts';
 import { readInputFile, readStream } from '../files/read-file.ts';
 import { ask } from '../terminal/prompt.ts';
 import { readSecret } from './secret-options.ts';
 
-export interface ValueSources {
-  /** The values of `--generate`, each as `key:length`. */
-  readonly generate: readonly string[] | undefined;
-  /** The values of `--from-file`, each as `key=file`. The file `-` is standard input. */
-  readonly fromFile: readonly string[] | undefined;
-  /** The value of `--from-env-file`. The file `-` is standard input. */
-  readonly fromEnvFile: string | undefined;
-}
+/** The options that give a secret's keys and values. They follow `kubectl create secret generic`. */
+export const valueOptions = {
+  '--from-literal <key=value>':
+    'a key and its value; can be repeated. Other users of this machine can see the value in the process list, and your shell may save it in its history',
+  '--from-file <key=file...>':
+    'read values from files: KEY=FILE, a file whose name is the key, or a directory of such files. KEY=- reads standard input',
+  '--from-env-file <file>': 'read values from a file of KEY=VALUE lines, or - for standard input; can be repeated',
+  '--generate <key:length...>': 'generate values of random letters and digits',
+} as const satisfies OptionSpecs;
 
-const sourcesAdvice = 'give --generate, --from-file or --from-env-file';
+export type ValueSources = Partial<OptionValues<typeof valueOptions>>;
+
+const sourcesAdvice = 'give --from-literal, --from-file, --from-env-file or --generate';
 const characterClasses = ['ABCDEFGHIJKLMNOPQRSTUVWXYZ', 'abcdefghijklmnopqrstuvwxyz', '0123456789'].map((text) =>
   encodeUtf8(text),
 );
@@ -30,8 +38,13 @@ const [minLength, maxLength] = [16, 4096];
 const [newline, carriageReturn, hash, equals, space, tab] = [0x0a, 0x0d, 0x23, 0x3d, 0x20, 0x09];
 const [doubleQuote, apostrophe] = [0x22, 0x27];
 
+/** Checks whether any of the `valueOptions` was given. */
+export function hasValueSources({ fromLiteral, fromFile, fromEnvFile, generate }: ValueSources): boolean {
+  return [fromLiteral, fromFile, fromEnvFile, generate].some((words) => words !== undefined && words.length > 0);
+}
+
 /**
- * Reads the keys and values of a binding's secret from `--generate`, `--from-file`, `--from-env-file` or prompts. The
+ * Reads the keys and values of a binding's secret from the `valueOptions` or, if none was given, from prompts. The
  * caller must erase the values.
  * @throws A usage error if there are no values, a key is repeated, or a source cannot be read.
  */
@@ -52,17 +65,11 @@ export async function readSecretValues(context: Context, from: ValueSources): Pr
   };
   try {
     for (const word of from.generate ?? []) add(...generateEntry(word));
-    for (const word of from.fromFile ?? []) {
-      const [, key = '', file = ''] = /^([^=]+)=(.+)$/s.exec(word) ?? [];
-      if (file === '')
-        throw createUsageError(
-          'Cannot use --from-file: expected KEY=FILE',
-          'for example: --from-file tls.key=server.key',
-        );
+    for (const word of from.fromLiteral ?? []) add(...parseLiteral(word));
+    for (const [key, file] of (from.fromFile ?? []).flatMap((word) => listFiles(word)))
       add(key, (await readSecret(context, file, `Value of ${key}`)).expose());
-    }
-    if (from.fromEnvFile !== undefined) {
-      const bytes = await readLines(context, from.fromEnvFile);
+    for (const file of splitList('--from-env-file', from.fromEnvFile ?? [], (text) => existsSync(text))) {
+      const bytes = await readLines(context, file);
       const lines = toUtf8(bytes);
       try {
         for (const { key, value, number } of parseKeyValueLines(lines, '--from-env-file')) {
@@ -80,7 +87,7 @@ export async function readSecretValues(context: Context, from: ValueSources): Pr
     }
     // Prompt for the values if none were given. A SecretBinding's status suggests a `secret write` command that
     // includes no values, and the suggested command must work unchanged.
-    if (values.size === 0 && from.fromEnvFile === undefined && context.terminal.isInteractive) {
+    if (!hasValueSources(from) && context.terminal.isInteractive) {
       for (;;) {
         const key = await ask(context.terminal, 'Name of a value, such as password (empty to finish)', sourcesAdvice);
         if (key === '') break;
@@ -97,6 +104,60 @@ export async function readSecretValues(context: Context, from: ValueSources): Pr
 
 export function eraseValues(values: ReadonlyMap<string, Uint8Array>): void {
   for (const value of values.values()) value.fill(0);
+}
+
+/** Splits `KEY=VALUE` at its first equals sign. No error shows the word, because all of it may be the secret. */
+function parseLiteral(word: string): [string, Uint8Array] {
+  const sign = word.indexOf('=');
+  if (sign < 1)
+    throw createUsageError('Cannot use --from-literal: expected KEY=VALUE', 'for example: --from-literal user=orders');
+  // Node replaces the bytes of an argument that are not UTF-8, so the stored value would differ from the given one.
+  if (word.includes('\ufffd'))
+    throw createUsageError('Cannot use --from-literal: a value is not UTF-8 text', 'use --from-file for binary data');
+  return [word.slice(0, sign), encodeUtf8(word.slice(sign + 1))];
+}
+
+/** Lists the keys and files that one value of `--from-file` names. */
+function listFiles(word: string): (readonly [key: string, file: string])[] {
+  const sign = word.indexOf('=');
+  const [key, path] = sign < 0 ? [undefined, word] : [word.slice(0, sign), word.slice(sign + 1)];
+  if (key === '' || path === '' || (key === undefined && isPipePath(path)))
+    throw createUsageError('Cannot use --from-file: expected KEY=FILE', 'for example: --from-file tls.key=server.key');
+  if (!isDirectory(path)) return [[key ?? nameKeyAfter(path), path]];
+  if (key !== undefined)
+    throw createUsageError(
+      `Cannot use --from-file: ${path} is a directory, so it cannot have a key`,
+      'leave out KEY= to use the name of each file as its key',
+    );
+  const files = listRegularFiles(path);
+  if (files.length > 0) return files.map((file) => [nameKeyAfter(file), file]);
+  throw createUsageError(
+    `Cannot use --from-file: the directory ${path} has no regular files`,
+    'symbolic links and subdirectories are skipped, so name such files as KEY=FILE',
+  );
+}
+
+function isDirectory(path: string): boolean {
+  return path !== '-' && existsSync(path) && statSync(path).isDirectory();
+}
+
+/** Lists a directory's regular files in the order of their names. Like kubectl, it skips symbolic links. */
+function listRegularFiles(directory: string): string[] {
+  try {
+    const entries = readdirSync(directory, { withFileTypes: true }).filter((entry) => entry.isFile());
+    return entries.map(({ name }) => join(directory, name)).toSorted();
+  } catch {
+    throw createUsageError(`Cannot use --from-file: the directory ${directory} is not readable`, 'check its mode');
+  }
+}
+
+/** Returns a file's name as a key. A missing file is reported later, by the code that knows whether to show its name. */
+function nameKeyAfter(file: string): string {
+  if (isSecretMapKey(basename(file)) || !existsSync(file)) return basename(file);
+  throw createUsageError(
+    `Cannot use --from-file: the name of ${file} is not a valid key`,
+    'give KEY=FILE, with a key of letters, digits, dots, underscores and hyphens',
+  );
 }
 
 function generateEntry(word: string): [string, Uint8Array] {

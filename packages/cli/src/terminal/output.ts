@@ -22,6 +22,8 @@ export type Row = readonly [label: string, text: string | readonly string[] | un
 
 export interface OutputOptions {
   readonly isJson: boolean;
+  /** The value of `--output`, if it was given. */
+  readonly format?: string | undefined;
   readonly isQuiet: boolean;
   readonly write: (text: string) => void;
   readonly writeNote: (text: string) => void;
@@ -29,6 +31,8 @@ export interface OutputOptions {
 
 export class Output {
   readonly isJson: boolean;
+  /** The output format: `table`, `json`, or one of the command's own `outputFormats`. */
+  readonly format: string;
   readonly isQuiet: boolean;
   readonly #write: (text: string) => void;
   readonly #writeNote: (text: string) => void;
@@ -37,6 +41,7 @@ export class Output {
 
   constructor(options: OutputOptions) {
     this.isJson = options.isJson;
+    this.format = options.isJson ? 'json' : (options.format ?? 'table');
     this.isQuiet = options.isQuiet;
     this.#write = options.write;
     this.#writeNote = options.writeNote;

@@ -20,6 +20,7 @@ import {
   readSecret,
   secretFileOption,
 } from '../../secrets/secret-options.ts';
+import { valueOptions } from '../../secrets/secret-values.ts';
 import { formatTime, parseLifetime } from '../../terminal/time-text.ts';
 import { defineCommand, type OptionValues } from '../../program/command.ts';
 import { writeToBinding } from '../../binding-write/write-to-binding.ts';
@@ -39,9 +40,10 @@ const options = {
     "write keys and values for the pods of a SecretBinding; <path> is then the secret's name in the binding",
   '--key-held-by <holder>':
     'with --binding: who you expect to hold the decryption key (Service, Pod or Reader); nothing is written if the keyHeldBy field in the binding has a different value',
-  '--generate <key:length...>': 'with --binding: generate values of random letters and digits',
-  '--from-file <key=file...>': 'with --binding: read values from files, or - for standard input',
-  '--from-env-file <file>': 'with --binding: read values from a file of KEY=VALUE lines, or - for standard input',
+  '--from-literal <key=value>': `with --binding: ${valueOptions['--from-literal <key=value>']}`,
+  '--from-file <key=file...>': `with --binding: ${valueOptions['--from-file <key=file...>']}`,
+  '--from-env-file <file>': `with --binding: ${valueOptions['--from-env-file <file>']}`,
+  '--generate <key:length...>': `with --binding: ${valueOptions['--generate <key:length...>']}`,
   '--wait-for-pods':
     'with --binding and keyHeldBy: Pod: after the write, run as a keeper until interrupted. For a one-time secret (opens: Once), wait for the first verified pod that needs the secret, and write it for that pod',
   '--agent-image <digest...>':
@@ -153,6 +155,7 @@ const pathOnlyOptions = [
 ] as const satisfies readonly (keyof Options)[];
 const bindingOnlyOptions = [
   'generate',
+  'fromLiteral',
   'fromFile',
   'fromEnvFile',
   'writerToken',
