@@ -178,7 +178,7 @@ function removeAll(world: World, hadCrds: boolean): void {
     seconds: 70,
     isDetail: true,
   });
-  const crds = 'secretbindings.letterlock.dev secretrecipients.letterlock.dev';
+  const crds = 'secretbindings.letterlock.dev secretenvelopes.letterlock.dev secretrecipients.letterlock.dev';
   if (!hadCrds) platform.type(`kubectl delete crd ${crds} --ignore-not-found`, { isDetail: true });
   platform.type('kubectl delete namespace letterlock-system --ignore-not-found --timeout=60s', {
     seconds: 70,

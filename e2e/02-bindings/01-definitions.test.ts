@@ -178,18 +178,19 @@ function describeBinding({
 
 export const steps: readonly Step[] = [
   {
-    title: 'the API server establishes both CRDs',
+    title: 'the API server establishes every CRD',
     run(world) {
       world.kubectl(['apply', '--server-side', '-f', folder]);
       world.kubectl('wait --for=condition=Established --timeout=30s crd/secretbindings.letterlock.dev');
+      world.kubectl('wait --for=condition=Established --timeout=30s crd/secretenvelopes.letterlock.dev');
       world.kubectl('wait --for=condition=Established --timeout=30s crd/secretrecipients.letterlock.dev');
       world.kubectl(`create namespace ${namespace}`);
     },
   },
   {
-    title: 'both CRDs have structural schemas and accepted names',
+    title: 'the CRDs have structural schemas and accepted names',
     run(world) {
-      for (const name of ['secretbindings', 'secretrecipients']) {
+      for (const name of ['secretbindings', 'secretenvelopes', 'secretrecipients']) {
         const { status } = world.read(`crd ${name}.letterlock.dev`) as {
           readonly status: { readonly conditions: readonly { readonly type: string; readonly status: string }[] };
         };

@@ -6,5 +6,7 @@ import { ci, serviceNamespace, shop } from './installed.ts';
 
 export function teardown(world: World): void {
   uninstallService(world, serviceNamespace, shop, ci, namespace);
-  world.kubectl('delete crd secretbindings.letterlock.dev secretrecipients.letterlock.dev --ignore-not-found');
+  world.kubectl(
+    'delete crd secretbindings.letterlock.dev secretenvelopes.letterlock.dev secretrecipients.letterlock.dev --ignore-not-found',
+  );
 }

@@ -124,7 +124,9 @@ export const steps: readonly Step[] = [
     title: 'deleting the CRDs returns the cluster to its state before the installation',
     seconds: 120,
     async run(world) {
-      world.kubectl('delete crd secretbindings.letterlock.dev secretrecipients.letterlock.dev --timeout=50s');
+      world.kubectl(
+        'delete crd secretbindings.letterlock.dev secretenvelopes.letterlock.dev secretrecipients.letterlock.dev --timeout=50s',
+      );
       await demandNothingNew(world, before(world));
       const ours = listObjects(world).filter((each) => each.toLowerCase().includes('letterlock.dev'));
       if (ours.length > 0) throw new Error(`These objects remain: ${ours.join(', ')}`);

@@ -4,6 +4,7 @@ import type { World } from '../run/world.ts';
 /** The CRDs, which Helm does not uninstall, and the APIService that Kubernetes creates for them. */
 export const definitions: ReadonlySet<string> = new Set([
   'CustomResourceDefinition /secretbindings.letterlock.dev',
+  'CustomResourceDefinition /secretenvelopes.letterlock.dev',
   'CustomResourceDefinition /secretrecipients.letterlock.dev',
   'APIService /v1alpha1.letterlock.dev',
 ]);

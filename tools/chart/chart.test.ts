@@ -452,6 +452,7 @@ describe('the chart', () => {
       definitions.map(({ metadata }) => [metadata.name, metadata.annotations?.['helm.sh/resource-policy']]),
     ).toEqual([
       ['secretbindings.letterlock.dev', 'keep'],
+      ['secretenvelopes.letterlock.dev', 'keep'],
       ['secretrecipients.letterlock.dev', 'keep'],
     ]);
   });

@@ -57,7 +57,8 @@ export const permissions: readonly Permission[] = [
       'watches bindings, and sets a finalizer that delays deletion until their secrets are purged',
     'letterlock.dev/secretrecipients: create, delete, list, patch, watch':
       'maintains one SecretRecipient for each receiving pod',
-    'letterlock.dev/secretbindings/status,secretrecipients/status: patch':
+    'letterlock.dev/secretenvelopes: get, list, watch': 'watches envelopes, and reads the content of one to store it',
+    'letterlock.dev/secretbindings/status,secretenvelopes/status,secretrecipients/status: patch':
       'reports which secrets were written, delivered and opened',
     'admissionregistration.k8s.io/mutatingwebhookconfigurations letterlock-injector: get':
       'reports readiness once the API server trusts the webhook; not granted with `webhook.certificateSecret`',
@@ -92,11 +93,11 @@ export const permissions: readonly Permission[] = [
       'lets the groups in `keepers.installerGroups` read the images and agent settings that a keeper pins',
   }),
   ...parsePermissions('letterlock-view', 'cluster', {
-    'letterlock.dev/secretbindings,secretrecipients: get, list, watch':
-      'extends the built-in `view` role; neither resource contains a secret',
+    'letterlock.dev/secretbindings,secretenvelopes,secretrecipients: get, list, watch':
+      'extends the built-in `view` role; none of these resources contains an unencrypted secret',
   }),
   ...parsePermissions('letterlock-edit', 'cluster', {
-    'letterlock.dev/secretbindings: create, delete, deletecollection, patch, update':
+    'letterlock.dev/secretbindings,secretenvelopes: create, delete, deletecollection, patch, update':
       'extends the built-in `edit` role; does not include the status',
   }),
   ...parsePermissions('letterlock-admin', 'cluster', {

@@ -1,11 +1,11 @@
 {{- $root := . }}
-{{- $bindings := list "secretbindings" }}
-{{- $everything := list "secretbindings" "secretrecipients" }}
+{{- $editable := list "secretbindings" "secretenvelopes" }}
+{{- $everything := list "secretbindings" "secretenvelopes" "secretrecipients" }}
 {{- $change := list "create" "delete" "deletecollection" "patch" "update" }}
-{{- /* These roles cannot write a status, because only the service may report what was delivered to which pod. */}}
+{{- /* These roles cannot write a status, because only the service may report what was stored and delivered. */}}
 {{- $roles := list
   (dict "name" "view" "resources" $everything "verbs" (list "get" "list" "watch"))
-  (dict "name" "edit" "resources" $bindings "verbs" $change)
+  (dict "name" "edit" "resources" $editable "verbs" $change)
   (dict "name" "admin" "resources" (list "secretrecipients") "verbs" (list "delete" "deletecollection")) }}
 {{- range $roles }}
 ---

@@ -51,7 +51,10 @@ rules:
     resources: [secretrecipients]
     verbs: [create, delete, list, patch, watch]
   - apiGroups: [letterlock.dev]
-    resources: [secretbindings/status, secretrecipients/status]
+    resources: [secretenvelopes]
+    verbs: [get, list, watch]
+  - apiGroups: [letterlock.dev]
+    resources: [secretbindings/status, secretenvelopes/status, secretrecipients/status]
     verbs: [patch]
   {{- if not .Values.webhook.certificateSecret }}
   - apiGroups: [admissionregistration.k8s.io]
