@@ -303,7 +303,8 @@ describe('the chart', () => {
 
   test('does not let the roles for users write a status', () => {
     const forPeople = permissions.filter(({ role }) => !['letterlock-server', 'letterlock-publisher'].includes(role));
-    expect(forPeople.flatMap(({ resources }) => resources).filter((each) => each.includes('/'))).toEqual([]);
+    const subresources = forPeople.flatMap(({ resources }) => resources).filter((each) => each.includes('/'));
+    expect(subresources).toEqual(['pods/portforward']);
   });
 
   test('binds every admission policy, and each one fails closed', () => {

@@ -92,6 +92,17 @@ export const permissions: readonly Permission[] = [
     'configmaps letterlock-installation: get':
       'lets the groups in `keepers.installerGroups` read the images and agent settings that a keeper pins',
   }),
+  ...parsePermissions('letterlock-connect', 'cluster', {
+    'rbac.authorization.k8s.io/clusterroles letterlock-connect: get':
+      "lets the CLI find the service's namespace, which is an annotation of this role",
+  }),
+  ...parsePermissions('letterlock-connect', 'namespace', {
+    'configmaps letterlock-trust: get': "lets the CLI read the service's fingerprint",
+    'pods letterlock-server-0 letterlock-server-1 letterlock-server-2: get':
+      'lets kubectl check that a server pod is running before it forwards a port',
+    'pods/portforward letterlock-server-0 letterlock-server-1 letterlock-server-2: create, get':
+      'lets the CLI reach the service; RBAC cannot restrict the port',
+  }),
   ...parsePermissions('letterlock-view', 'cluster', {
     'letterlock.dev/secretbindings,secretenvelopes,secretrecipients: get, list, watch':
       'extends the built-in `view` role; none of these resources contains an unencrypted secret',
@@ -159,6 +170,8 @@ Letterlock's own namespace.
   cannot choose which requests its webhook receives.
 - \`letterlock-publisher\` exists only with \`publisher.enabled\`, and applies only in \`publisher.namespaces\` if that value
   lists any. The publisher cannot get, list, watch or patch a Secret.
+- \`letterlock-connect\` is granted to the groups in \`kubectlAccess.groups\`, so that users reach the service
+  [through kubectl](../concepts/kubernetes-security.md#access-through-kubectl).
 - \`letterlock-view\`, \`letterlock-edit\` and \`letterlock-admin\` extend the built-in roles for users.
 - \`letterlock-etcd-certificates\` exists only with the bundled etcd, and is used by one Job.
 - \`letterlock-clean-up\` exists only while \`helm uninstall\` runs.

@@ -1,7 +1,8 @@
 /**
  * Creates an SDK client for the selected service and the user's key, which is in a file or on a smart card. The service
  * is verified against the fingerprint that is saved (pinned) for its address. On the first connection, the user
- * confirms the fingerprint.
+ * confirms the fingerprint. A service that is reached through kubectl is verified against the fingerprint that its
+ * cluster publishes.
  * @module
  */
 import {
@@ -19,6 +20,8 @@ import { readKeyFile } from '../files/key-file.ts';
 import { isPipePath } from '../errors/displayable-values.ts';
 import { isCardUri } from '../pkcs11/pkcs11-uri.ts';
 import { confirm } from '../terminal/prompt.ts';
+import type { NamespaceChoice } from '../kubernetes/namespace.ts';
+import { openRoute, type Route } from './route.ts';
 import { findPinnedServer, readService, type Service } from './service.ts';
 import { isIdentityId } from '../state/known-identities.ts';
 import { storeOrWarn } from '../state/own-folder.ts';
@@ -38,13 +41,39 @@ export interface Connected extends Disposable {
 /**
  * Connects to the chosen service.
  * @param own - The identity to use instead of the chosen key.
+ * @param options - With `cluster`, the service is reached through kubectl if no address is configured. See `openRoute`.
  * @throws A usage error without an address or key, or an integrity error if the service's fingerprint differs from the
  * pinned fingerprint.
  */
-export async function connect(context: Context, own?: Identity): Promise<Connected> {
+export async function connect(
+  context: Context,
+  own?: Identity,
+  options: { readonly cluster?: NamespaceChoice | undefined } = {},
+): Promise<Connected> {
   const identity = own ?? (await readIdentity(context));
-  const service = await readService(context);
-  const fingerprint = await resolveTrustedFingerprint(context, service);
+  const { trust } = await context.settings();
+  if (trust !== undefined) checkFingerprint(trust);
+  const route = await openRoute(context, options.cluster);
+  try {
+    return createConnected(context, route, identity, await resolveRouteFingerprint(context, route));
+  } catch (error) {
+    route[Symbol.dispose]();
+    throw error;
+  }
+}
+
+async function resolveRouteFingerprint(context: Context, { service, cluster, fingerprint }: Route): Promise<string> {
+  if (cluster === undefined) return resolveTrustedFingerprint(context, service);
+  if (fingerprint !== undefined) return fingerprint;
+  throw new CommandError(
+    'sealed',
+    `Cannot use the service in kubectl's cluster: it is ${cluster.state}`,
+    `ask an admin of Letterlock to run "letterlock ${cluster.state === 'uninitialised' ? 'init' : 'unseal'}"`,
+  );
+}
+
+function createConnected(context: Context, route: Route, identity: Identity, fingerprint: string): Connected {
+  const { service } = route;
   const client = createClientForIdentity(identity, {
     address: service.address,
     // Try the addresses in the order that the user listed them, because the order may be deliberate.
@@ -54,7 +83,11 @@ export async function connect(context: Context, own?: Identity): Promise<Connect
     versions: createVersionTracker(context, fingerprint),
     sequences: { get: (id) => context.knownIdentities.findKeyset(id)?.seq, set: () => undefined },
   });
-  return { client, service, origin: service.origins[0], fingerprint, identity, [Symbol.dispose]: () => client.close() };
+  const close = (): void => {
+    client.close();
+    route[Symbol.dispose]();
+  };
+  return { client, service, origin: service.origins[0], fingerprint, identity, [Symbol.dispose]: close };
 }
 
 /**

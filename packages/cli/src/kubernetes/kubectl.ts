@@ -65,12 +65,17 @@ export async function resolveClusterChoice(requested: ClusterChoice, environment
   return { kubeconfig, context: current?.isOk === true ? current.stdout.trim() : requested.context };
 }
 
-/** Creates a function that runs the kubectl on PATH against the chosen cluster. */
-export function createKubectl(options: ClusterChoice): Kubectl {
-  const choice = [
+/** Returns the kubectl options that choose a cluster. */
+export function formatClusterChoice(options: ClusterChoice): readonly string[] {
+  return [
     ...(options.kubeconfig === undefined ? [] : [`--kubeconfig=${options.kubeconfig}`]),
     ...(options.context === undefined ? [] : [`--context=${options.context}`]),
   ];
+}
+
+/** Creates a function that runs the kubectl on PATH against the chosen cluster. */
+export function createKubectl(options: ClusterChoice): Kubectl {
+  const choice = formatClusterChoice(options);
   const run: Kubectl = (words, input = '') =>
     new Promise((resolve, reject) => {
       const requested = [

@@ -29,6 +29,10 @@ const repeatable: ReadonlySet<string> = new Set(['address', 'dial']);
 /** The values of `--output` that every command accepts. */
 const commonFormats = ['table', 'json'];
 
+const pluginHelp = `
+Every other command of "letterlock --help" also runs as "kubectl letterlock", and then reaches the service through
+kubectl, without an address or a fingerprint. Application teams use create, import, secret, binding and envelope.`;
+
 const collect = (value: string, before: readonly string[] | undefined): readonly string[] => [...(before ?? []), value];
 
 /** The root parser, which parses the global options wherever they appear. */
@@ -74,6 +78,7 @@ export async function buildProgram(words: ReadonlySet<string>, run: RunCommand):
       if (words.has(first) && (word === undefined || words.has(word))) await loadCommand(program, parser, entry, run);
     }
   }
+  parsers.get('kubernetes')?.addHelpText('after', pluginHelp);
   return program;
 }
 

@@ -26,6 +26,8 @@ export interface Context {
   readonly terminal: Terminal;
   readonly input: AsyncIterable<Uint8Array>;
   readonly environment: Environment;
+  /** Whether the command runs as `kubectl letterlock`. */
+  readonly isKubectlPlugin: boolean;
   readonly folders: Folders;
   readonly knownServers: KnownServersFile;
   readonly knownIdentities: KnownIdentitiesFile;
@@ -69,7 +71,7 @@ export function openLocalFiles(
 }
 
 /** Creates the context for this process, from its standard streams and environment. */
-export function createProcessContext(options: GlobalOptions, signals: Signals): Context {
+export function createProcessContext(options: GlobalOptions, signals: Signals, isKubectlPlugin = false): Context {
   setChosenOptions(options);
   const own = resolveFolders(process.env);
   const { folders, environment } = findDevEnvironment(options, process.env, own) ?? {
@@ -100,6 +102,7 @@ export function createProcessContext(options: GlobalOptions, signals: Signals): 
     },
     input: process.stdin,
     environment,
+    isKubectlPlugin,
     ...openLocalFiles(folders, warn),
     signal: signals.interrupted,
     serve: (reopen) => signals.serve(reopen),

@@ -13,6 +13,7 @@ import type { Output } from '../terminal/output.ts';
 import type { GlobalOptions } from '../config/settings.ts';
 import { Signals } from './signals.ts';
 import { catalog } from './command-table.ts';
+import { resolvePluginCommand } from './kubectl-plugin.ts';
 import { suggestCommand } from './command-synonyms.ts';
 
 /**
@@ -20,7 +21,11 @@ import { suggestCommand } from './command-synonyms.ts';
  * @param ignoredSignals - The signals that were set to be ignored when Letterlock started, if they are known.
  * @returns The exit status.
  */
-export async function runProgram(argv: readonly string[], ignoredSignals?: ReadonlySet<number>): Promise<number> {
+export async function runProgram(
+  commandLine: readonly string[],
+  ignoredSignals?: ReadonlySet<number>,
+): Promise<number> {
+  const { words: argv, isPlugin } = resolvePluginCommand(commandLine);
   const signals = new Signals({ ignored: ignoredSignals });
   // Words after `--` are data or another program's arguments, so they must not select a command.
   const own = argv.includes('--') ? argv.slice(0, argv.indexOf('--')) : argv;
@@ -38,7 +43,7 @@ export async function runProgram(argv: readonly string[], ignoredSignals?: Reado
     const program = await buildProgram(new Set(own.includes('run') ? own : argv), async (command, parser) => {
       if (command.isPassThrough !== true)
         refuseEmptyValues(parser, command.hasForeignArguments === true ? [] : parser.args);
-      const context = createProcessContext(showDashedIds(parser.optsWithGlobals<GlobalOptions>()), signals);
+      const context = createProcessContext(showDashedIds(parser.optsWithGlobals<GlobalOptions>()), signals, isPlugin);
       ({ output } = context);
       // Skip the warning for `letterlock server`, which validates its own environment variables.
       if (command.isPassThrough !== true) await warnOfUnknownVariables(context);

@@ -4,10 +4,41 @@ import type { Connected } from '../connection/connect.ts';
 import type { Context } from '../program/context.ts';
 import { createUsageError } from '../errors/exit-status.ts';
 import { buildNextKeyset, fetchRegisteredKeyset } from '../identities/next-keyset.ts';
+import { isDnsLabel, resolveNamespace, type NamespaceChoice } from '../kubernetes/namespace.ts';
 
-/** Checks whether a string is a DNS label, as the names of namespaces, bindings and their secrets must be. */
-export function isDnsLabel(text: string): boolean {
-  return /^[a-z0-9](?:[a-z0-9-]{0,61}[a-z0-9])?$/.test(text);
+export { isDnsLabel };
+
+/**
+ * Resolves `NAMESPACE/NAME`, or a `NAME` in the namespace of `-n` or of the kubeconfig context.
+ * @param option - The option or argument that holds the text, for the error message.
+ * @throws A usage error if the text is invalid, or if it names a different namespace from `-n`.
+ */
+export async function resolveBindingPlace(
+  text: string,
+  choice: NamespaceChoice,
+  option = '--binding',
+): Promise<BindingPlace> {
+  const parts = text.split('/');
+  if (parts.length > 2 || !parts.every((part) => isDnsLabel(part)))
+    throw createUsageError(
+      `Cannot use ${option}: expected NAMESPACE/NAME, or NAME with -n NAMESPACE`,
+      'for example: shop/orders-db',
+    );
+  const [first = '', binding] = parts;
+  if (binding === undefined) return { namespace: await resolveNamespace(choice), binding: first };
+  if (choice.namespace === undefined || choice.namespace === first) return { namespace: first, binding };
+  throw createUsageError(`Cannot use ${option}: it names a different namespace from -n`, 'leave out one of them');
+}
+
+/** Resolves `--binding` as `resolveBindingPlace` does, and checks the name of one of the binding's secrets. */
+export async function resolveBindingSecret(
+  action: string,
+  text: string,
+  secret: string,
+  choice: NamespaceChoice,
+): Promise<BindingSecretName> {
+  const { namespace, binding } = await resolveBindingPlace(text, choice);
+  return parseBindingSecret(action, `${namespace}/${binding}`, secret);
 }
 
 /**

@@ -119,6 +119,7 @@ export function openKubernetes(parts: ServerParts, api: ApiClient | undefined): 
     api,
     log,
     trustDomain,
+    namespace: kubernetes.namespace,
     injection,
     forms,
     publisher,

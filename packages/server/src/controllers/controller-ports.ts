@@ -76,6 +76,8 @@ export interface ControllerOptions {
   readonly api: ApiClient;
   readonly log: Logger;
   readonly trustDomain: string;
+  /** The namespace in which the service runs. */
+  readonly namespace?: string | undefined;
   /** The addresses at which agents reach the service, for use in events and status messages. */
   readonly service: string;
   /**

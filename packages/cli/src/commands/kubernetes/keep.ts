@@ -51,7 +51,7 @@ export const keepCommand = defineCommand({
     const places = [...new Set(binding)].map((name) => parseBindingName(name));
     const port = healthPort === undefined ? undefined : parsePort(healthPort);
     const witness = withoutCluster ? undefined : await chooseWitness(context, options, agentImage);
-    using connected = await connect(context);
+    using connected = await connect(context, undefined, withoutCluster ? {} : { cluster: options });
     if (withoutCluster) {
       context.output.warn(
         'With --without-cluster, no pod or writer is verified and no delivery plan is signed. The secrets stay safe from anyone who has only a copy of the ' +

@@ -4,7 +4,9 @@ import { suggest } from '../../errors/suggested-commands.ts';
 import { checkFingerprint, createPinMismatchError, warnOfUnknownAddress } from '../../connection/connect.ts';
 import { rolledBackText } from '../doctor.ts';
 import { exitStatus } from '../../errors/exit-status.ts';
-import { findPinnedServer, readService, type Service } from '../../connection/service.ts';
+import { openRoute } from '../../connection/route.ts';
+import { findPinnedServer, type Service } from '../../connection/service.ts';
+import { clusterOptions } from '../../kubernetes/kubectl.ts';
 import { formatTime } from '../../terminal/time-text.ts';
 import { defineCommand } from '../../program/command.ts';
 
@@ -12,18 +14,21 @@ export const statusCommand = defineCommand({
   description:
     'You need no key for this command. The fingerprint identifies the service: it is the thumbprint of the ' +
     "service's instance key. A sealed service reports its fingerprint but cannot prove it.\n\n" +
+    "Without an address, the command reaches the service in kubectl's cluster.\n\n" +
     'The exit status is 6 if the service is sealed or not initialised, and 8 if its fingerprint is not the ' +
     'pinned one.',
+  options: clusterOptions,
   examples: { 'letterlock status --address https://letterlock.example.com:8443': 'show state and fingerprint' },
-  async run(context) {
-    const service = await readService(context);
+  async run(context, { options }) {
     const { trust } = await context.settings();
     if (trust !== undefined) checkFingerprint(trust);
+    using route = await openRoute(context, options);
+    const { service, cluster } = route;
     const { signal } = context;
     const names = service.origins.join(', ');
     const inspection = await context.progress(`Connecting to ${names}`, inspectServer(service.address, { signal }));
     const origin = inspection.address;
-    const pinned = trust ?? findPinnedServer(context, service)?.fingerprint;
+    const pinned = trust ?? (cluster ? route.fingerprint : findPinnedServer(context, service)?.fingerprint);
     const replicas =
       service.parts.length === 1
         ? []
@@ -52,7 +57,7 @@ export const statusCommand = defineCommand({
         ['address', origin],
         ['trust domain', inspection.trustDomain],
         ['fingerprint', inspection.fingerprint ?? 'none before initialisation'],
-        ['pin', describePin(pinned !== undefined, inspection.isSigned)],
+        ['pin', cluster ? describeClusterPin(isVerified) : describePin(pinned !== undefined, inspection.isSigned)],
         ['server time', inspection.serverSeconds === undefined ? undefined : formatTime(inspection.serverSeconds)],
         ['replica', replicas.map(({ address, state }) => `${address} ${state}`)],
       ],
@@ -78,6 +83,12 @@ async function fetchReplicaStates(service: Service, signal: AbortSignal) {
       ),
     })),
   );
+}
+
+function describeClusterPin(isVerified: boolean): string {
+  return isVerified
+    ? 'published by the cluster, and proved by the service’s signature on this connection'
+    : 'not checked, because a sealed service cannot prove its identity';
 }
 
 function describePin(isPinned: boolean, isSigned: boolean): string {

@@ -14,9 +14,11 @@ const trustEverySeconds = 600;
 
 /**
  * Lists the namespaces that need the ConfigMap `letterlock-trust`: those with a binding, with the label
- * `letterlock.dev/inject: enabled`, or with a pod that has an agent. A name may be listed more than once.
+ * `letterlock.dev/inject: enabled`, or with a pod that has an agent. The service's own namespace needs it too, because
+ * the CLI reads the service's fingerprint there. A name may be listed more than once.
  */
-export function* listNamespacesNeedingTrust({ bindings, namespaces, pods }: ControllerView): Iterable<string> {
+export function* listNamespacesNeedingTrust({ options, bindings, namespaces, pods }: ControllerView): Iterable<string> {
+  if (options.namespace !== undefined) yield options.namespace;
   for (const { metadata } of bindings.all()) yield metadata.namespace ?? '';
   for (const { metadata } of namespaces.all()) if (metadata.labels?.[injectLabel] === 'enabled') yield metadata.name;
   for (const pod of pods.all()) if (hasAgent(pod)) yield pod.metadata.namespace ?? '';

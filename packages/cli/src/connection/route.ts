@@ -1,0 +1,60 @@
+/** Decides whether a command reaches the service at a configured address or through kubectl. @module */
+import type { ServerInspection } from '@letterlock/client';
+import { CommandError } from '../errors/exit-status.ts';
+import { createKubectl, hasKubeconfig } from '../kubernetes/kubectl.ts';
+import type { NamespaceChoice } from '../kubernetes/namespace.ts';
+import type { Context } from '../program/context.ts';
+import { readService, type Service } from './service.ts';
+
+/** A way to reach the service. Disposing it stops any port-forward. */
+export interface Route extends Disposable {
+  readonly service: Service;
+  /** Set if the route leads through kubectl. `state` is the state of the replica that was reached. */
+  readonly cluster?: Pick<ServerInspection, 'state'>;
+  /** The verified fingerprint, if the route leads through kubectl to an unsealed replica. */
+  readonly fingerprint?: string | undefined;
+}
+
+/**
+ * Opens a route to the service. The first of these that applies is used:
+ *
+ * 1. An address from a flag, a variable or a profile.
+ * 2. kubectl's cluster, if the command runs as `kubectl letterlock` or names a namespace.
+ * 3. kubectl's cluster, if the command has --context or --kubeconfig and that cluster lets the user find the service.
+ * 4. An address that `trust add` remembered.
+ * 5. kubectl's cluster, if there is a kubeconfig.
+ * @param cluster - The command's cluster options, or undefined if the command has nothing to do with a cluster.
+ * @throws CommandError if there is no route, or if the service in the cluster cannot be reached or verified.
+ */
+export async function openRoute(context: Context, cluster?: NamespaceChoice): Promise<Route> {
+  const { addresses, dial } = await context.settings();
+  const choice = cluster ?? (context.isKubectlPlugin ? {} : undefined);
+  if (choice === undefined || addresses.length > 0 || dial.length > 0) return openAddressRoute(context);
+  if (!(await hasCluster(context, choice))) return openAddressRoute(context);
+  const isClusterNamed = context.isKubectlPlugin || choice.namespace !== undefined;
+  const mayUseRemembered = !isClusterNamed && context.knownServers.remembered().length > 0;
+  if (mayUseRemembered && (choice.context ?? choice.kubeconfig) === undefined) return openAddressRoute(context);
+  const { createClusterAccess, openClusterRoute } = await import('./cluster-route.ts');
+  try {
+    return await context.progress('Connecting through kubectl', openClusterRoute(context, createClusterAccess(choice)));
+  } catch (error) {
+    // Never fall back after a failed verification, which the user must see.
+    const isUnreached = error instanceof CommandError && error.exit !== 'integrity';
+    if (mayUseRemembered && isUnreached) return openAddressRoute(context);
+    throw error;
+  }
+}
+
+async function openAddressRoute(context: Context): Promise<Route> {
+  return { service: await readService(context), [Symbol.dispose]: () => undefined };
+}
+
+/** Checks whether kubectl has a cluster to talk to. Without one, it would send its requests to localhost. */
+async function hasCluster({ environment, isKubectlPlugin }: Context, choice: NamespaceChoice): Promise<boolean> {
+  // A missing file or context that the user has named must produce kubectl's error, not another service.
+  if (hasKubeconfig(choice, environment) || (choice.kubeconfig ?? choice.context) !== undefined) return true;
+  if (isKubectlPlugin && environment['KUBERNETES_SERVICE_HOST'] !== undefined) return true;
+  // The kubectl of k3s and similar distributions has a kubeconfig of its own.
+  const current = await createKubectl(choice)(['config', 'current-context']).catch(() => undefined);
+  return current?.isOk === true;
+}
