@@ -205,6 +205,13 @@ policies:
   # Install the admission policies. Without them, anyone with edit permissions in a namespace can obtain the
   # ServiceAccount tokens with which the pods in that namespace authenticate to Letterlock
   enabled: true
+# How the CLI reaches the service when no address is configured: through `kubectl port-forward`
+kubectlAccess:
+  # The Kubernetes groups whose members may read the server pods and forward ports to them. The service still
+  # authenticates every request. Narrow this list if a sidecar in the server pods listens on loopback, or if `extraEnv`
+  # or `extraArgs` holds a credential. See docs/concepts/kubernetes-security.md#access-through-kubectl
+  groups:
+    - system:authenticated
 # Settings for keepers, the optional processes that application teams run to pass decryption keys to their pods
 keepers:
   # The Kubernetes groups whose members may run `letterlock keeper install`. That command reads the ConfigMap
@@ -255,7 +262,7 @@ prometheusRule:
   enabled: false
   # Labels by which your Prometheus selects the PrometheusRule
   labels: {}
-# The CRDs SecretBinding and SecretRecipient
+# The CRDs SecretBinding, SecretEnvelope and SecretRecipient
 crds:
   # Install the CRDs with the chart. `helm uninstall` does not delete them
   install: true

@@ -960,6 +960,191 @@ kind: CustomResourceDefinition
 metadata:
   annotations:
     helm.sh/resource-policy: keep
+  name: secretenvelopes.letterlock.dev
+spec:
+  group: letterlock.dev
+  names:
+    categories:
+      - letterlock
+    kind: SecretEnvelope
+    listKind: SecretEnvelopeList
+    plural: secretenvelopes
+    shortNames:
+      - lse
+    singular: secretenvelope
+  scope: Namespaced
+  versions:
+    - additionalPrinterColumns:
+        - jsonPath: .spec.binding
+          name: Binding
+          type: string
+        - jsonPath: .spec.secret
+          name: Secret
+          type: string
+        - jsonPath: .status.conditions[?(@.type=="Ready")].status
+          name: Ready
+          type: string
+        - jsonPath: .status.conditions[?(@.type=="Current")].status
+          name: Current
+          type: string
+        - jsonPath: .status.version
+          name: Version
+          type: integer
+        - jsonPath: .status.conditions[?(@.type=="Current")].reason
+          name: Reason
+          type: string
+        - jsonPath: .status.signedBy
+          name: Signed by
+          priority: 1
+          type: string
+        - jsonPath: .status.signedAt
+          name: Signed
+          priority: 1
+          type: date
+        - jsonPath: .status.conditions[?(@.type=="Current")].message
+          name: Message
+          priority: 1
+          type: string
+        - jsonPath: .metadata.creationTimestamp
+          name: Age
+          type: date
+      name: v1alpha1
+      schema:
+        openAPIV3Schema:
+          description: Holds an encrypted, signed value for one secret of a SecretBinding. Create it with `kubectl letterlock envelope create`.
+          properties:
+            apiVersion:
+              type: string
+            kind:
+              type: string
+            metadata:
+              type: object
+            spec:
+              properties:
+                binding:
+                  description: The name of the SecretBinding, which must be in the same namespace.
+                  maxLength: 63
+                  pattern: ^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$
+                  type: string
+                header:
+                  description: The namespace, binding, secret, writer, recipients and signing time, as base64url JSON. The header is signed but not encrypted.
+                  type: string
+                keys:
+                  description: The names of the encrypted values, for people who review the file. The signature does not cover this list.
+                  items:
+                    maxLength: 253
+                    pattern: ^[-._a-zA-Z0-9]+$
+                    type: string
+                  maxItems: 64
+                  type: array
+                  x-kubernetes-list-type: atomic
+                payload:
+                  description: The encrypted values, as a JWE.
+                  type: string
+                secret:
+                  description: The name of the secret in the binding.
+                  maxLength: 63
+                  pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?$
+                  type: string
+                signature:
+                  description: The writer's signature over the header, the payload and the slots, as a JWS.
+                  type: string
+                slots:
+                  description: The key that decrypts the payload, encrypted to the service or to each keeper or reader.
+                  items:
+                    type: string
+                  type: array
+                  x-kubernetes-list-type: atomic
+                writerKey:
+                  additionalProperties:
+                    type: string
+                  description: The public key of the writer who signed the envelope, as a JWK.
+                  maxProperties: 8
+                  type: object
+                  x-kubernetes-map-type: atomic
+              required:
+                - binding
+                - secret
+                - keys
+                - writerKey
+                - header
+                - payload
+                - slots
+                - signature
+              type: object
+            status:
+              default:
+                observedGeneration: -1
+              properties:
+                conditions:
+                  items:
+                    properties:
+                      lastTransitionTime:
+                        format: date-time
+                        type: string
+                      message:
+                        maxLength: 32768
+                        type: string
+                      observedGeneration:
+                        format: int64
+                        minimum: 0
+                        type: integer
+                      reason:
+                        maxLength: 1024
+                        minLength: 1
+                        type: string
+                      status:
+                        enum:
+                          - "True"
+                          - "False"
+                          - Unknown
+                        type: string
+                      type:
+                        maxLength: 316
+                        type: string
+                    required:
+                      - type
+                      - status
+                      - lastTransitionTime
+                      - reason
+                      - message
+                    type: object
+                  maxItems: 16
+                  type: array
+                  x-kubernetes-list-map-keys:
+                    - type
+                  x-kubernetes-list-type: map
+                observedGeneration:
+                  description: The generation that this status describes, or -1 until the service has seen the object.
+                  format: int64
+                  type: integer
+                signedAt:
+                  description: The time at which the writer signed.
+                  format: date-time
+                  type: string
+                signedBy:
+                  description: The writer, as `id:` and its name in the binding, or else as its id.
+                  maxLength: 128
+                  type: string
+                version:
+                  description: The version of the secret that holds this envelope's value.
+                  format: int64
+                  type: integer
+              type: object
+          required:
+            - spec
+          type: object
+      served: true
+      storage: true
+      subresources:
+        status: {}
+---
+# Source: letterlock/templates/crds.yaml
+apiVersion: apiextensions.k8s.io/v1
+kind: CustomResourceDefinition
+metadata:
+  annotations:
+    helm.sh/resource-policy: keep
   name: secretrecipients.letterlock.dev
 spec:
   group: letterlock.dev
@@ -1116,6 +1301,29 @@ spec:
       subresources:
         status: {}
 ---
+# Source: letterlock/templates/kubectl-access.yaml
+# The CLI reads these annotations to find the service. They are on a cluster-scoped object, because a user cannot know
+# the service's namespace, and because no tenant can create or change such an object.
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: letterlock-connect
+  labels:
+    app.kubernetes.io/name: letterlock
+    app.kubernetes.io/instance: letterlock
+    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: letterlock-0.1.0
+  annotations:
+    letterlock.dev/namespace: "letterlock-system"
+    letterlock.dev/replicas: "1"
+    letterlock.dev/mode: "transient"
+rules:
+  - apiGroups: [ rbac.authorization.k8s.io ]
+    resources: [ clusterroles ]
+    resourceNames: [ letterlock-connect ]
+    verbs: [ get ]
+---
 # Source: letterlock/templates/rbac-aggregated.yaml
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
@@ -1132,6 +1340,7 @@ rules:
   - apiGroups: [ letterlock.dev ]
     resources:
       - secretbindings
+      - secretenvelopes
       - secretrecipients
     verbs:
       - get
@@ -1154,6 +1363,7 @@ rules:
   - apiGroups: [ letterlock.dev ]
     resources:
       - secretbindings
+      - secretenvelopes
     verbs:
       - create
       - delete
@@ -1227,7 +1437,10 @@ rules:
     resources: [ secretrecipients ]
     verbs: [ create, delete, list, patch, watch ]
   - apiGroups: [ letterlock.dev ]
-    resources: [ secretbindings/status, secretrecipients/status ]
+    resources: [ secretenvelopes ]
+    verbs: [ get, list, watch ]
+  - apiGroups: [ letterlock.dev ]
+    resources: [ secretbindings/status, secretenvelopes/status, secretrecipients/status ]
     verbs: [ patch ]
   - apiGroups: [ admissionregistration.k8s.io ]
     resources: [ mutatingwebhookconfigurations ]
@@ -1250,6 +1463,26 @@ rules:
     resources: [ mutatingwebhookconfigurations ]
     resourceNames: [ letterlock-injector ]
     verbs: [ get, patch ]
+---
+# Source: letterlock/templates/kubectl-access.yaml
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRoleBinding
+metadata:
+  name: letterlock-connect
+  labels:
+    app.kubernetes.io/name: letterlock
+    app.kubernetes.io/instance: letterlock
+    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: letterlock-0.1.0
+roleRef:
+  apiGroup: rbac.authorization.k8s.io
+  kind: ClusterRole
+  name: letterlock-connect
+subjects:
+  - apiGroup: rbac.authorization.k8s.io
+    kind: Group
+    name: "system:authenticated"
 ---
 # Source: letterlock/templates/rbac.yaml
 apiVersion: rbac.authorization.k8s.io/v1
@@ -1308,6 +1541,32 @@ rules:
     resources: [ configmaps ]
     resourceNames: [ letterlock-installation ]
     verbs: [ get ]
+---
+# Source: letterlock/templates/kubectl-access.yaml
+apiVersion: rbac.authorization.k8s.io/v1
+kind: Role
+metadata:
+  name: letterlock-connect
+  namespace: letterlock-system
+  labels:
+    app.kubernetes.io/name: letterlock
+    app.kubernetes.io/instance: letterlock
+    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: letterlock-0.1.0
+rules:
+  - apiGroups: [ '' ]
+    resources: [ configmaps ]
+    resourceNames: [ letterlock-trust ]
+    verbs: [ get ]
+  - apiGroups: [ '' ]
+    resources: [ pods ]
+    resourceNames: [ letterlock-server-0 ]
+    verbs: [ get ]
+  - apiGroups: [ '' ]
+    resources: [ pods/portforward ]
+    resourceNames: [ letterlock-server-0 ]
+    verbs: [ create, get ]
 ---
 # Source: letterlock/templates/rbac.yaml
 apiVersion: rbac.authorization.k8s.io/v1
@@ -1375,6 +1634,27 @@ roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: Role
   name: letterlock-installation
+subjects:
+  - apiGroup: rbac.authorization.k8s.io
+    kind: Group
+    name: "system:authenticated"
+---
+# Source: letterlock/templates/kubectl-access.yaml
+apiVersion: rbac.authorization.k8s.io/v1
+kind: RoleBinding
+metadata:
+  name: letterlock-connect
+  namespace: letterlock-system
+  labels:
+    app.kubernetes.io/name: letterlock
+    app.kubernetes.io/instance: letterlock
+    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: letterlock-0.1.0
+roleRef:
+  apiGroup: rbac.authorization.k8s.io
+  kind: Role
+  name: letterlock-connect
 subjects:
   - apiGroup: rbac.authorization.k8s.io
     kind: Group

@@ -63,6 +63,13 @@
 #+ /data/letterlock.yaml/kubernetes/agent/formerImages: ["registry.example/team/letterlock-agent:1"]
 #+ /data/letterlock.yaml/kubernetes/agent/imagePullSecrets: ["agent-pull"]
 #+ /data/letterlock.yaml/trustDomain: "prod.example"
+--- # rbac.authorization.k8s.io/v1 ClusterRole /letterlock-connect
+# durable:
+#+ /metadata/annotations/letterlock.dev/replicas: "3"
+#+ /metadata/annotations/letterlock.dev/mode: "durable"
+# everything:
+#+ /metadata/annotations/letterlock.dev/replicas: "5"
+#+ /metadata/annotations/letterlock.dev/fingerprint: "AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA"
 --- # rbac.authorization.k8s.io/v1 ClusterRole /letterlock-server
 # everything:
 #+ /rules: {"apiGroups":[""],"resources":["pods/eviction"],"verbs":["create"]}
@@ -71,6 +78,17 @@
 # everything: none
 --- # rbac.authorization.k8s.io/v1 ClusterRoleBinding /letterlock-webhook-ca
 # everything: none
+--- # rbac.authorization.k8s.io/v1 Role letterlock-system/letterlock-connect
+# durable:
+#- /rules: {"apiGroups":[""],"resources":["pods"],"resourceNames":["letterlock-server-0"],"verbs":["get"]}
+#- /rules: {"apiGroups":[""],"resources":["pods/portforward"],"resourceNames":["letterlock-server-0"],"verbs":["create","get"]}
+#+ /rules: {"apiGroups":[""],"resources":["pods"],"resourceNames":["letterlock-server-0","letterlock-server-1","letterlock-server-2"],"verbs":["get"]}
+#+ /rules: {"apiGroups":[""],"resources":["pods/portforward"],"resourceNames":["letterlock-server-0","letterlock-server-1","letterlock-server-2"],"verbs":["create","get"]}
+# everything:
+#- /rules: {"apiGroups":[""],"resources":["pods"],"resourceNames":["letterlock-server-0","letterlock-server-1","letterlock-server-2"],"verbs":["get"]}
+#- /rules: {"apiGroups":[""],"resources":["pods/portforward"],"resourceNames":["letterlock-server-0","letterlock-server-1","letterlock-server-2"],"verbs":["create","get"]}
+#+ /rules: {"apiGroups":[""],"resources":["pods"],"resourceNames":["letterlock-server-0","letterlock-server-1","letterlock-server-2","letterlock-server-3","letterlock-server-4"],"verbs":["get"]}
+#+ /rules: {"apiGroups":[""],"resources":["pods/portforward"],"resourceNames":["letterlock-server-0","letterlock-server-1","letterlock-server-2","letterlock-server-3","letterlock-server-4"],"verbs":["create","get"]}
 --- # rbac.authorization.k8s.io/v1 Role letterlock-system/letterlock-server
 # durable:
 #+ /rules: {"apiGroups":[""],"resources":["pods"],"resourceNames":["letterlock-server-0","letterlock-server-1","letterlock-server-2"],"verbs":["delete","patch"]}
