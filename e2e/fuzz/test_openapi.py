@@ -70,7 +70,17 @@ REACHED: dict[str, tuple[set[int], set[int], set[int]]] = {
 }
 # These operations return 404 outside Kubernetes. packages/server/src/integration/workloads-server.test.ts and the
 # cluster tests cover them instead.
-IN_KUBERNETES = {"binding", "bindingKey", "bundle", "enrol", "keyRequests", "passKeys", "passPlan", "tokenWriter"}
+IN_KUBERNETES = {
+    "binding",
+    "bindingKey",
+    "bundle",
+    "enrol",
+    "envelopeKey",
+    "keyRequests",
+    "passKeys",
+    "passPlan",
+    "tokenWriter",
+}
 WHILE_SEALED = {"state", "nonce", "openapi", "unsealStatus", "init", "unseal"}
 
 NAMES = st.from_regex(r"[a-z][a-z0-9_]{0,8}", fullmatch=True)

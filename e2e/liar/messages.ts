@@ -68,6 +68,7 @@ const forPeople = 'people who exchange secrets with each other, or inspect them'
 /** The users of each of the other routes. A trial fails if an agent, a keeper or a writer requests one of them. */
 export const otherRoutes: Readonly<Record<Exclude<RouteName, keyof typeof deliveryRoutes>, string>> = {
   bindingKey: 'writers of bindings whose key the service holds',
+  envelopeKey: 'writers of bindings whose key the service holds',
   nonce: 'other HTTP clients',
   openapi: 'other HTTP clients',
   bundle: 'other HTTP clients',

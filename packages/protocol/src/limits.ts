@@ -48,6 +48,8 @@ export const limits = {
    * The maximum number of server images on the admins' allowlist. Replicas unseal only peers that run a listed image.
    */
   bootImages: 16,
+  /** The number of generations of the envelope key that can exist at the same time. */
+  envelopeKeyGenerations: 16,
   deliveriesPerClaim: 8,
   itemsPerPage: 1000,
   idsPerRevocationCheck: 200,

@@ -43,6 +43,7 @@ export const auditActs = [
   'workload.alarm',
   'binding.key',
   'binding.purge',
+  'envelope_key.create',
   /**
    * Marks sequence numbers as unused, so that the gaps do not look like deleted audit records. Such a record either
    * occupies the number of a transaction that got no response (a filler record), or lists earlier unused numbers.
@@ -87,7 +88,7 @@ export interface AuditFacts {
   readonly cb: ChannelBindingKind;
   /**
    * The logical name of the object that was acted on: `wrap/<id>`, `secret/<path>`, `secret/<path>#<version>`,
-   * `id/<id>`, `grant/<who>`, `sys/seal`, `bk/<namespace>/<binding>`, or a pod's SPIFFE id.
+   * `id/<id>`, `grant/<who>`, `sys/seal`, `bk/<namespace>/<binding>`, `ek/<key id>`, or a pod's SPIFFE id.
    */
   readonly obj: string;
   readonly outcome: 'ok' | 'refused';

@@ -189,6 +189,7 @@ const byAdmin = { basis: 'admin', rules: [notAnAdmin, proofMissing], object: gra
 const operationObjects: { readonly [T in keyof OperationTargets]: (action: OperationTargets[T]) => string } = {
   identity,
   grant: grantee,
+  envelopeKey: () => 'ek',
   service,
 };
 

@@ -182,6 +182,8 @@ describe('decide()', () => {
     { act: 'share.ack' },
     { act: 'peer_unseal.set' },
     { act: 'images.set' },
+    { act: 'envelope_key.rotate' },
+    { act: 'envelope_key.retire' },
   ] as const)('$act', (action) => {
     test('is permitted to an admin who signed the operation', () => {
       expect(decideFor({ isAdmin: true, factor: 'admin' }, action)).toMatchObject({

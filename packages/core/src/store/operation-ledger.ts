@@ -71,6 +71,11 @@ export class OperationLedger {
     }
   }
 
+  /** Returns whether an admin operation is recorded as applied. */
+  async has(once: OperationOnce): Promise<boolean> {
+    return (await operations.read(this.#options, once)).value !== undefined;
+  }
+
   async #isAppliedBy(once: OperationOnce): Promise<boolean> {
     const { value } = await operations.read(this.#options, once);
     return value?.by.join() === once.signers.toSorted().join();

@@ -20,6 +20,8 @@ import {
 import {
   verifyBindingKey,
   signBindingKey,
+  signEnvelopeKey,
+  verifyEnvelopeKey,
   verifyBundle,
   signBundle,
   signReceipt,
@@ -84,6 +86,7 @@ const objects: Readonly<Record<Typ, string>> = {
   [typ.boot]: signBoot(signer, { boot: hash, exp: 2, iat: 1, td: 'prod.example' }),
   [typ.peer]: signPeer(signer, { boot: hash, gen: 1, inst, k: peerKek }),
   [typ.bindingKey]: signBindingKey(signer, { bk: [{ ...enc.jwk }], bnd: 'a/b', exp: 2, iat: 1, seq: 1 }),
+  [typ.envelopeKey]: signEnvelopeKey(signer, { ek: { ...enc.jwk }, iat: 1, seq: 1, td: 'prod.example' }),
   [typ.keeperSlot]: encryptKeeperSlot({
     fileKey: share,
     envelopeHash: hash,
@@ -146,6 +149,7 @@ const verifiers: Readonly<Record<Typ, (compact: string) => unknown>> = {
   [typ.boot]: (compact) => readBoot(compact),
   [typ.peer]: (compact) => verifyPeerStatement(compact, verifier),
   [typ.bindingKey]: (compact) => verifyBindingKey(compact, verifier, { nowSeconds: 1, bnd: 'a/b' }),
+  [typ.envelopeKey]: (compact) => verifyEnvelopeKey(compact, verifier),
   [typ.keeperSlot]: (compact) => readKeeperSlot(compact),
   [typ.plan]: (compact) => readDeliveryPlan(compact),
   [typ.bundle]: (compact) => verifyBundle(compact, verifier, { nowSeconds: 1, minSeq: 1 }),
@@ -174,7 +178,7 @@ async function accepts(wanted: Typ, compact: string): Promise<boolean> {
 describe('the typ keeps objects apart', () => {
   test('the matrix holds every type of the registry', () => {
     expect(typs.toSorted()).toEqual(Object.values(typ).toSorted());
-    expect(new Set(Object.values(typ)).size).toBe(22);
+    expect(new Set(Object.values(typ)).size).toBe(23);
   });
 
   test.each(typs.flatMap((given) => typs.map((wanted) => ({ given, wanted }))))(

@@ -13,6 +13,7 @@ import {
   bundleCharacters,
   bundleClaims,
   canonicalize,
+  envelopeKeyClaims,
   limits,
   operationClaims,
   parseJws,
@@ -24,6 +25,7 @@ import {
   typ,
   type BindingKeyClaims,
   type BundleClaims,
+  type EnvelopeKeyClaims,
   type OnceSecret,
   type Operation,
   type ParsedJws,
@@ -128,6 +130,21 @@ export function verifyBindingKey(
   if (options.nowSeconds > claims.exp) throw new ProblemError('bad_proof', { reason: 'binding_key_expired' });
   const { bk, seq, rcp = [], once = [] } = claims;
   return { key: importSealingKey(bk[0]), seq, recipients: rcp, once };
+}
+
+/** Signs the statement of one generation of the envelope key, to which SecretEnvelopes are encrypted. */
+export function signEnvelopeKey(key: SigningKey, claims: EnvelopeKeyClaims): string {
+  return signJws({ typ: typ.envelopeKey, key, claims });
+}
+
+/**
+ * Verifies the service's signed statement of an envelope key.
+ * @returns The claims, with the public key to encrypt to as `key`.
+ * @throws 'bad_encoding', 'bad_key', 'bad_proof'
+ */
+export function verifyEnvelopeKey(jws: string, key: VerifyingKey): EnvelopeKeyClaims & { readonly key: SealingKey } {
+  const claims = openJws(jws, { typ: typ.envelopeKey, key, claims: envelopeKeyClaims });
+  return { ...claims, key: importSealingKey(claims.ek) };
 }
 
 /**

@@ -11,11 +11,13 @@ import {
   openObject,
   array,
   boolean,
+  hash,
   integer,
   jws,
   object,
   oneOf,
   optional,
+  seconds,
   text,
 } from '../encoding/shape.ts';
 import { identityId, keyset, shortJws } from './signed-documents.ts';
@@ -44,6 +46,16 @@ export const bindingKeyResponse = openObject({
   secrets: optional(describedSecrets),
 });
 export type BindingKeyResponse = ReturnType<typeof bindingKeyResponse>;
+
+/** The response with the signed public key to which SecretEnvelopes are encrypted (`ek`). */
+export const envelopeKeyResponse = openObject({
+  ek: shortJws('letterlock-ek+jws'),
+  older: withDescription(
+    'Earlier generations of the key that have not been retired, newest first',
+    array(openObject({ iat: seconds, kid: hash, seq: integer(1) }), limits.envelopeKeyGenerations),
+  ),
+});
+export type EnvelopeKeyResponse = ReturnType<typeof envelopeKeyResponse>;
 
 /**
  * The values of a SecretBinding's `keyHeldBy` field, which says who holds the key that decrypts the binding's secrets.

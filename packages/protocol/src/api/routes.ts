@@ -81,6 +81,13 @@ export const routes = {
     response: bindings.bindingKeyResponse,
     problems: ['not_found'],
   },
+  envelopeKey: {
+    ...unproven,
+    path: '/v1/envelope-key',
+    summary: 'Long-lived public key to which writers encrypt SecretEnvelopes',
+    response: bindings.envelopeKeyResponse,
+    problems: ['not_found'],
+  },
   binding: {
     ...unproven,
     path: '/v1/bindings/{ns}/{name}',

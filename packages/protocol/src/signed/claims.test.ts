@@ -280,6 +280,8 @@ describe('operationClaims', () => {
     seal: {},
     'share.ack': { ack: hash },
     'peer_unseal.set': { mode: 'off' },
+    'envelope_key.rotate': {},
+    'envelope_key.retire': { kids: [hash] },
     'images.set': { images: [`sha256:${'0a'.repeat(32)}`] },
   };
   const names = Object.keys(examples) as (keyof typeof operations)[];

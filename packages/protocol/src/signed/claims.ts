@@ -90,6 +90,13 @@ export const bindingKeyClaims = object({
 export type BindingKeyClaims = ReturnType<typeof bindingKeyClaims>;
 
 /**
+ * The statement of one generation of the envelope key. `iat` is the key's creation time, and `seq` is its generation.
+ * The statement has no expiry, because it is committed to Git.
+ */
+export const envelopeKeyClaims = object({ ek: publicJwk, iat: seconds, seq: integer(1), td: trustDomain });
+export type EnvelopeKeyClaims = ReturnType<typeof envelopeKeyClaims>;
+
+/**
  * The signed message in which a keeper passes one pod the key that decrypts one version of a secret.
  * @source docs/protocol.md#53-keepers
  */

@@ -10,12 +10,14 @@ test('requires a quorum for the operations that control peer unseal', () => {
   expect(findNames(({ signatures }) => signatures === 'quorum')).toEqual(['peer_unseal.set', 'images.set']);
 });
 
-test('holds back changes to identities and grants until all shares are acknowledged', () => {
+test('holds back changes to identities, grants and the envelope key until all shares are acknowledged', () => {
   expect(findNames(({ isStoring }) => isStoring)).toEqual([
     'identity.put',
     'identity.revoke',
     'grant.put',
     'grant.delete',
+    'envelope_key.rotate',
+    'envelope_key.retire',
   ]);
 });
 

@@ -28,6 +28,7 @@ import { grant, imageDigest, peerUnsealModes } from './claims.ts';
 export interface OperationTargets {
   readonly identity: { readonly id: string };
   readonly grant: { readonly path: string; readonly who: string };
+  readonly envelopeKey: unknown;
   readonly service: unknown;
 }
 
@@ -128,6 +129,22 @@ export const operationDeclarations = {
     target: 'service',
     isStoring: false,
     invalidates: 'nothing',
+  },
+  // One admin is enough for both operations on the envelope key. Like `identity.revoke`, they give nobody access, and
+  // no stored value depends on the key.
+  'envelope_key.rotate': {
+    args: object({}),
+    signatures: 'single',
+    target: 'envelopeKey',
+    isStoring: true,
+    invalidates: undefined,
+  },
+  'envelope_key.retire': {
+    args: object({ kids: array(hash, limits.envelopeKeyGenerations, 1) }),
+    signatures: 'single',
+    target: 'envelopeKey',
+    isStoring: true,
+    invalidates: undefined,
   },
 } as const satisfies Record<string, OperationDeclaration>;
 

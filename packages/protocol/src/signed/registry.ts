@@ -24,6 +24,7 @@ export const typ = {
   state: 'letterlock-state+jws',
   transcript: 'letterlock-transcript+jws',
   bindingKey: 'letterlock-bk+jws',
+  envelopeKey: 'letterlock-ek+jws',
   keeperSlot: 'letterlock-kslot+jws',
   plan: 'letterlock-plan+jws',
   bundle: 'letterlock-bundle+jws',

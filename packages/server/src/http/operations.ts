@@ -8,6 +8,7 @@ import {
   countRequiredSignatures,
   verifyOperations,
   type CheckedOperation,
+  type EnvelopeKeys,
   type OperationActionName,
   type Permitted,
 } from '@letterlock/core';
@@ -43,6 +44,11 @@ function applyOnce<N extends OperationActionName>(
   };
 }
 
+function requireEnvelopeKeys({ envelopeKeys }: UnsealedServices): EnvelopeKeys {
+  if (envelopeKeys === undefined) throw new ProblemError('not_found', { reason: 'kubernetes_not_configured' });
+  return envelopeKeys;
+}
+
 /**
  * The handler for each kind of admin operation. If a handler is wrapped in `applyOnce`, that wrapper writes the audit
  * record when the operation is refused. For the other handlers, the core package writes that record.
@@ -52,6 +58,12 @@ const handlers: { readonly [N in OperationActionName]: OperationHandler<N> } = {
   'identity.revoke': applyOnce(({ unsealed, permission, once }) => unsealed.identities.revoke(permission, once)),
   'grant.put': applyOnce(({ unsealed, permission, args, once }) => unsealed.grants.put(permission, args, once)),
   'grant.delete': applyOnce(({ unsealed, permission, once }) => unsealed.grants.delete(permission, once)),
+  'envelope_key.rotate': applyOnce(({ unsealed, permission, once }) =>
+    requireEnvelopeKeys(unsealed).rotate(permission, once),
+  ),
+  'envelope_key.retire': applyOnce(({ unsealed, permission, args, once }) =>
+    requireEnvelopeKeys(unsealed).retire(permission, args.kids, once),
+  ),
   'share.ack': ({ services, permission, args, once }) =>
     services.installation.acknowledgeShare(permission, args.ack, once),
   'peer_unseal.set': ({ services, permission, args, once }) =>

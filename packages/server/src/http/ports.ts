@@ -8,6 +8,7 @@ import type {
   BindingKeys,
   Clock,
   Directory,
+  EnvelopeKeys,
   GrantRegistry,
   IdentityRegistry,
   Installation,
@@ -41,6 +42,7 @@ export interface UnsealedServices {
   readonly bindings?: LiveBindings;
   readonly workloads?: Workloads;
   readonly bindingKeys?: BindingKeys;
+  readonly envelopeKeys?: EnvelopeKeys;
   readonly keepers?: Keepers;
   readonly secondFactor?: SecondFactor;
   readonly tokenWriters?: TokenWriters;

@@ -6,6 +6,7 @@
 import {
   BindingKeys,
   BindingKeySweeper,
+  EnvelopeKeys,
   RetainedBindings,
   SecondFactor,
   TokenWriters,
@@ -44,6 +45,7 @@ export interface OpenWorkloadsOptions {
 export interface WorkloadServices extends Omit<KubernetesServices, 'authorities'> {
   readonly bindings: LiveBindings;
   readonly support: BindingSupport;
+  readonly envelopeKeys: EnvelopeKeys;
   readonly secondFactor: SecondFactor;
   /** The workload CAs. They load asynchronously, so this is undefined for a moment after the unseal. */
   readonly authorities: WorkloadAuthorities | undefined;
@@ -86,6 +88,7 @@ export function openWorkloads(
   });
   const retained = new RetainedBindings(common);
   const bindingKeys = new BindingKeys({ ...common, instanceKey: keys.instanceKey });
+  const envelopeKeys = new EnvelopeKeys({ ...common, instanceKey: keys.instanceKey, trustDomain });
   const secondFactor = new SecondFactor({ reviewer: witness, clock, trustDomain });
   const workloads = new Workloads({
     ...common,
@@ -141,7 +144,8 @@ export function openWorkloads(
   return {
     ...services,
     bindings,
-    support: { trustDomain, keys: bindingKeys },
+    envelopeKeys,
+    support: { trustDomain, keys: bindingKeys, envelopeKeys },
     secondFactor,
     get authorities() {
       return authorities.current;

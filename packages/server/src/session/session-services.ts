@@ -75,6 +75,7 @@ export function createServices(
     workloads: workloads.workloads,
     bindings,
     bindingKeys,
+    envelopeKeys: workloads.envelopeKeys,
     keepers,
     secondFactor,
     tokenWriters,
