@@ -19,6 +19,7 @@ import { createSession, type ClientOptions, type EnrolOptions } from './client-o
 import { Deadline, type CallOptions } from './transport/deadline.ts';
 import { KeysetCache } from './session/keysets.ts';
 import * as keeperCalls from './bindings/keeper-calls.ts';
+import { fetchEnvelopeKey, type CurrentEnvelopeKey } from './envelopes/envelope-key.ts';
 import { listGrants, type GrantsOptions } from './admin/list-grants.ts';
 import { acknowledge, openWrap, type OpenedWrap, type OpenOptions } from './wraps/open-wrap.ts';
 import {
@@ -311,6 +312,15 @@ export class LetterlockClient implements Disposable {
    */
   async bindingKey(binding: BindingPlace, options?: CallOptions): Promise<BindingKey> {
     return bindingKey(this.#session, binding, new Deadline(options));
+  }
+
+  /**
+   * Returns the public key to which SecretEnvelopes are encrypted, after verifying the service's signature on it. Pass
+   * the result to `formatPublicKeyFile`.
+   * @throws LetterlockError 'not_found' if the service does not run in Kubernetes, or IntegrityError.
+   */
+  async envelopeKey(options?: CallOptions): Promise<CurrentEnvelopeKey> {
+    return fetchEnvelopeKey(this.#session, new Deadline(options));
   }
 
   /**

@@ -68,6 +68,16 @@ export type {
   KeyHolders,
   LeftOut,
 } from './bindings/key-holders.ts';
+export type { CurrentEnvelopeKey, EnvelopeKey, EnvelopeKeyGeneration } from './envelopes/envelope-key.ts';
+export {
+  createSecretEnvelope,
+  toSecretEnvelope,
+  type CreateSecretEnvelopeOptions,
+  type ExportedEnvelope,
+  type SecretEnvelope,
+} from './envelopes/create-secret-envelope.ts';
+export { formatPublicKeyFile, parsePublicKeyFile, type PublicKeyFile } from './envelopes/public-key-file.ts';
+export { verifySecretEnvelope, type VerifiedSecretEnvelope } from './envelopes/verify-secret-envelope.ts';
 export type { GrantsOptions } from './admin/list-grants.ts';
 export { storeNext, type NextVersionOptions } from './secrets/next-version.ts';
 export type { Claim, OpenedWrap, OpenOptions } from './wraps/open-wrap.ts';

@@ -8,6 +8,9 @@ import * as sdk from './index.ts';
 import type { Kind } from './arguments/argument-kinds.ts';
 import * as kinds from './arguments/argument-kinds.ts';
 import { bindingSecretSignatures } from './bindings/encrypt-binding-secret.ts';
+import { secretEnvelopeSignatures } from './envelopes/create-secret-envelope.ts';
+import { publicKeyFileSignatures } from './envelopes/public-key-file.ts';
+import { verificationSignatures } from './envelopes/verify-secret-envelope.ts';
 import { identitySignatures } from './identities/identity.ts';
 import { keyFileSignatures } from './identities/key-file.ts';
 import { secretSignatures } from './secrets/encrypt-secret.ts';
@@ -43,6 +46,9 @@ const functions: Readonly<Record<FunctionName, Signature>> = {
   ...readerProofSignatures,
   ...replicaSignatures,
   ...secretSignatures,
+  ...secretEnvelopeSignatures,
+  ...publicKeyFileSignatures,
+  ...verificationSignatures,
   ...wrapSignatures,
   clientFromEnvironment: environmentOverrides,
   // Deprecated names.
@@ -148,6 +154,9 @@ const examples = new Map<string, readonly unknown[]>(
       [kinds.bindingSecrets, [{ name: 'db', keys: ['user'] }], [marker], [{ name: 'db' }]],
       [kinds.onceSecrets, [{ name: 'db', ttl: 60 }], [marker]],
       [kinds.bindingTarget, target, keyset, { ...target, key: keyset.enc.jwk }, { ...target, keysets: [marker] }],
+      [kinds.envelopeKey, { statement: jws, instanceKey: keyset.sig }, jws, keyset.enc],
+      [kinds.texts, ['user'], marker, [7]],
+      [kinds.object, {}, marker],
       [kinds.address, 'https://localhost', [7], new URL('https://localhost'), { origin: marker }],
       [kinds.proxy, 'http://localhost:3128', true],
       [kinds.trust, { pinned: 'A'.repeat(43) }, marker, { pinned: undefined }],

@@ -292,6 +292,11 @@ export const bindingTarget = kind(
       ? isArrayOf(isKeyset, value['keysets']) && isArrayOf(isText, value['forOnePod'])
       : isKeyFor('seal')(value['key'])),
 );
+export const texts = arrayOf('an array of text', text);
+export const envelopeKey = kind(
+  'the result of envelopeKey',
+  (value) => isObject(value) && isText(value['statement']) && isKeyFor('verify')(value['instanceKey']),
+);
 export const address = kind(
   'https://host[:port], an array of these, or an object with origin and addresses',
   (value) =>
