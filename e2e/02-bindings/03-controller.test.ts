@@ -202,10 +202,12 @@ export const steps: readonly Step[] = [
     },
   },
   {
-    title: 'a binding reports RewriteNeeded after a ServiceAccount is added, until the secret is written again',
+    title:
+      'a binding reports RewriteNeeded after a ServiceAccount is added without sharing, until the secret is written again',
     seconds: 120,
     async run(world) {
-      world.apply([bindingObject(shop, pipeline, { workload: { serviceAccountNames: ['orders', 'billing'] } })]);
+      const workload = { serviceAccountNames: ['orders', 'billing'], shareEarlierValuesWith: [] };
+      world.apply([bindingObject(shop, pipeline, { workload })]);
       await waitForCondition(world, 'Populated', 'False RewriteNeeded');
       writeOrThrow(world, { by: { namespace: ci, pod: 'writer' }, to: shop, password: 'second' });
       await waitForCondition(world, 'Populated', 'True Written');

@@ -3,12 +3,14 @@ import { withForwards } from '../run/forward.ts';
 import type { Step } from '../run/story.ts';
 import { attacks } from './attacks.ts';
 import {
+  editor,
   installChart,
   injectedPod,
   keeperBinding,
   createNamespaces,
   release,
   serviceNamespace,
+  sharingBinding,
   shop,
 } from './world.ts';
 
@@ -92,6 +94,10 @@ export const steps: readonly Step[] = [
   {
     title: 'the admission policies allow a user to create a binding with a keeper',
     run: (world) => void world.kubectl('create -f -', { input: JSON.stringify(keeperBinding) }),
+  },
+  {
+    title: 'the admission policies allow a user who may create pods to create a binding that shares its values',
+    run: (world) => void world.kubectl(`create -f - ${editor}`, { input: JSON.stringify(sharingBinding) }),
   },
   {
     title: 'a pod with an agent container starts after the webhook is deleted',

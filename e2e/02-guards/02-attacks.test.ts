@@ -22,6 +22,7 @@ const requestKinds: Readonly<Record<string, string>> = {
   shape: 'pod',
   trust: 'change',
   binding: 'change',
+  share: 'binding',
   'server-deletes': 'deletion',
   'server-pods': 'pod',
   'server-secrets': 'Secret',

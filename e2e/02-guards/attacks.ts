@@ -6,6 +6,7 @@
  */
 import type { Outcome, World } from '../run/world.ts';
 import {
+  bindingEditor,
   container,
   editor,
   injectedPod,
@@ -13,6 +14,7 @@ import {
   operator,
   serverAccount,
   serviceNamespace,
+  sharingBinding,
   shop,
   tokenVolume,
   trustDomain,
@@ -93,6 +95,24 @@ const binding = (change: object): object => ({
   ...change,
 });
 const thief = { name: 'thief', thumbprint: 'UOch5JwBPwDGLPWfIWNUKp2N8CRk7-thXTEFGw_dwyY' };
+/** Changes a binding with a JSON patch, by default as the user who may not create pods. */
+const editBinding = (
+  changes: readonly object[],
+  { name = sharingBinding.metadata.name, user = bindingEditor } = {},
+): Attempt['run'] => kubectl(shop, 'patch', 'lsb', name, dryRun, user, '--type=json', '-p', JSON.stringify(changes));
+/** Creates a binding as the user who may not create pods. */
+const createBinding = (spec: object): Attempt['run'] =>
+  create(
+    () => ({
+      ...sharingBinding,
+      metadata: { name: 'new', namespace: shop },
+      spec: { secrets: [{ name: 'db', keys: ['password'] }], ...spec },
+    }),
+    bindingEditor,
+  );
+const add = (path: string, value: unknown): object => ({ op: 'add', path: `/spec/${path}`, value });
+const remove = (path: string): object => ({ op: 'remove', path: `/spec/${path}` });
+const copySource = { binding: 'payments', secret: 'db' };
 const evilBundle = '{"data":{"bundle.jws":"evil"}}';
 const accountSecret = (account: string): object => ({
   apiVersion: 'v1',
@@ -422,6 +442,47 @@ export const attacks: Readonly<Record<string, readonly Attempt[]>> = {
       run: applyAsServer(binding({ spec: { writers: { identities: [{ ...thief, secrets: ['*'] }] } } })),
     },
   ],
+  share: [
+    {
+      title: 'a user who may not create pods shares earlier values with a ServiceAccount',
+      run: editBinding([add('workload/shareEarlierValuesWith/-', 'reports')]),
+    },
+    {
+      title: 'a user who may not create pods adds a ServiceAccount that shareEarlierValuesWith already names',
+      run: editBinding([add('workload/serviceAccountNames/-', 'later')]),
+    },
+    {
+      title: 'a user who may not create pods creates a binding that shares earlier values',
+      run: createBinding({ workload: { serviceAccountNames: ['thief'], shareEarlierValuesWith: ['thief'] } }),
+    },
+    {
+      title: "a user who may not create pods replaces a recipient's key",
+      run: editBinding([add('recipients/0/thumbprint', thief.thumbprint)]),
+    },
+    {
+      title: 'a user who may not create pods adds a recipient to a binding with keepers',
+      run: editBinding([add('recipients', [thief])], { name: keeperBinding.metadata.name }),
+    },
+    {
+      title: 'a user who may not create pods creates a binding with a recipient',
+      run: createBinding({ workload: { serviceAccountNames: ['orders'] }, recipients: [thief] }),
+    },
+    {
+      title: 'a user who may not create pods changes allowCopyFrom',
+      run: editBinding([add('secrets/0/allowCopyFrom', copySource)]),
+    },
+    {
+      title: 'a user who may not create pods moves allowCopyFrom to another secret',
+      run: editBinding([{ op: 'move', from: '/spec/secrets/0/allowCopyFrom', path: '/spec/secrets/1/allowCopyFrom' }]),
+    },
+    {
+      title: 'a user who may not create pods creates a binding with allowCopyFrom',
+      run: createBinding({
+        workload: { serviceAccountNames: ['orders'] },
+        secrets: [{ name: 'db', keys: ['password'], allowCopyFrom: copySource }],
+      }),
+    },
+  ],
   'server-deletes': [
     { title: 'the server deletes a stuck pod that has run before', run: deleteStuckPod('ran', { phase: 'Running' }) },
     {
@@ -482,6 +543,34 @@ export const attacks: Readonly<Record<string, readonly Attempt[]>> = {
 
 /** Legitimate requests, which every policy must admit. */
 export const allowed: readonly Attempt[] = [
+  {
+    title: 'a user who may create pods adds to all three fields that share values',
+    run: editBinding(
+      [
+        add('workload/shareEarlierValuesWith/-', 'reports'),
+        add('recipients/-', thief),
+        add('secrets/1/allowCopyFrom', copySource),
+      ],
+      { user: editor },
+    ),
+  },
+  {
+    title: 'a user who may not create pods adds a ServiceAccount, a writer and a key to a binding that shares values',
+    run: editBinding([
+      add('workload/serviceAccountNames/-', 'worker'),
+      add('writers', { identities: [{ ...thief, secrets: ['*'] }] }),
+      add('secrets/0/keys/-', 'user'),
+      add('recipients/0/name', 'renamed'),
+    ]),
+  },
+  {
+    title: 'a user who may not create pods removes the fields that share values',
+    run: editBinding(['workload/shareEarlierValuesWith', 'recipients', 'secrets/0/allowCopyFrom'].map(remove)),
+  },
+  {
+    title: 'a user who may not create pods creates a binding for readers',
+    run: createBinding({ keyHeldBy: 'Reader', recipients: [thief] }),
+  },
   {
     title: 'the server deletes a stuck pod in which only a mesh proxy runs',
     run: deleteStuckPod('stuck', { others: [{ name: 'istio-proxy', state: { running: {} } }] }),

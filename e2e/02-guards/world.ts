@@ -19,6 +19,8 @@ export const chart = join(import.meta.dirname, '../../charts/letterlock');
 export const editor = '--as=guards-editor';
 /** The kubectl flag that impersonates a user who may edit the service's namespace. */
 export const operator = '--as=guards-operator';
+/** The kubectl flag that impersonates a user who may edit the application's bindings, but may not create pods. */
+export const bindingEditor = '--as=guards-binding-editor';
 
 const podSecurity = { runAsNonRoot: true, runAsUser: 1000, seccompProfile: { type: 'RuntimeDefault' } };
 const containerSecurity = { allowPrivilegeEscalation: false, capabilities: { drop: ['ALL'] } };
@@ -33,6 +35,21 @@ export const keeperBinding = {
     keepers: [{ name: 'shop-keeper', thumbprint: 'RUNJ5CLwUpcZHq0T4h09tSDlq-9SBV5JZLgvshP1k6E' }],
     workload: { serviceAccountNames: ['orders'] },
     secrets: [{ name: 'db', keys: ['password'] }],
+  },
+};
+
+/** A binding that uses every field that shares stored values. `later` is not yet one of its ServiceAccounts. */
+export const sharingBinding = {
+  apiVersion: 'letterlock.dev/v1alpha1',
+  kind: 'SecretBinding',
+  metadata: { name: 'shared-db', namespace: shop },
+  spec: {
+    workload: { serviceAccountNames: ['reports', 'billing'], shareEarlierValuesWith: ['billing', 'later'] },
+    recipients: [{ name: 'dba', thumbprint: keeperBinding.spec.keepers[0]!.thumbprint }],
+    secrets: [
+      { name: 'db', keys: ['password'], allowCopyFrom: { binding: 'old', secret: 'db' } },
+      { name: 'api', keys: ['token'] },
+    ],
   },
 };
 
@@ -98,6 +115,8 @@ export function createNamespaces(world: World): void {
     namespaceObject(shop),
     roleBinding(serviceNamespace, 'guards-operator'),
     roleBinding(shop, 'guards-editor'),
+    roleBinding(shop, 'guards-binding-editor', 'letterlock-edit'),
+    roleBinding(shop, 'guards-binding-editor', 'letterlock-view'),
     { apiVersion: 'v1', kind: 'ServiceAccount', metadata: { name: 'orders', namespace: shop } },
     {
       apiVersion: 'v1',
@@ -136,12 +155,12 @@ function namespaceObject(name: string, labels: Readonly<Record<string, string>> 
   return { apiVersion: 'v1', kind: 'Namespace', metadata: { name, labels } };
 }
 
-function roleBinding(namespace: string, user: string): object {
+function roleBinding(namespace: string, user: string, role = 'edit'): object {
   return {
     apiVersion: 'rbac.authorization.k8s.io/v1',
     kind: 'RoleBinding',
-    metadata: { name: user, namespace },
-    roleRef: { apiGroup: 'rbac.authorization.k8s.io', kind: 'ClusterRole', name: 'edit' },
+    metadata: { name: `${user}-${role}`, namespace },
+    roleRef: { apiGroup: 'rbac.authorization.k8s.io', kind: 'ClusterRole', name: role },
     subjects: [{ apiGroup: 'rbac.authorization.k8s.io', kind: 'User', name: user }],
   };
 }

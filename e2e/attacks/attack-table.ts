@@ -243,6 +243,12 @@ export const attacks: readonly Attack[] = [
     guards: ['binding'],
   },
   {
+    name: "A binding's editor who extends stored values to a ServiceAccount, recipient or other binding",
+    protection: 'An admission policy allows this only for users who may create pods in the namespace.',
+    rows: [],
+    guards: ['share'],
+  },
+  {
     name: 'A compromised service that extends its webhook to other objects',
     protection:
       "The server has no permission to change the webhook configuration. A separate program writes it, and an admission policy protects that program's tokens.",

@@ -325,6 +325,7 @@ describe('the chart', () => {
       'server-secrets',
       'server-token',
       'shape',
+      'share',
       'token',
       'trust',
     ]);

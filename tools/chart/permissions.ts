@@ -178,7 +178,7 @@ Letterlock's own namespace.
 
 \`helm test\` also uses a temporary role. Older versions of Helm 3 leave that role behind after a failed test, until a
 test succeeds. To remove it, run
-\`kubectl -n letterlock-system delete serviceaccount,role,rolebinding,configmap letterlock-test\`.
+\`kubectl -n letterlock-system delete serviceaccount,role,rolebinding,configmap letterlock-test letterlock-test-editor --ignore-not-found\`.
 
 ${table(['role', 'scope', 'resource', 'group', 'names', 'verbs', 'purpose'], rows)}
 `;

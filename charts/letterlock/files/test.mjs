@@ -21,7 +21,7 @@ const api = {
   port: KUBERNETES_SERVICE_PORT,
   ca: readFileSync(`${account}/ca.crt`),
 };
-const authorization = `Bearer ${readFileSync(`${account}/token`, 'utf8')}`;
+const ownToken = readFileSync(`${account}/token`, 'utf8');
 
 /** Sends a JSON request, and returns the response's status and text. */
 function send(options, body) {
@@ -38,13 +38,13 @@ function send(options, body) {
   });
 }
 
-const callApi = (method, type, path, body, group = 'api/v1') =>
+const callApi = (method, type, path, body, group = 'api/v1', token = ownToken) =>
   send(
     {
       ...api,
       method,
       path: `/${group}/namespaces/${namespace}/${path}`,
-      headers: { authorization, 'content-type': type },
+      headers: { authorization: `Bearer ${token}`, 'content-type': type },
     },
     body,
   );
@@ -162,6 +162,24 @@ const guarded = [
       const spec = { secrets: [{ name: 'test', keys: ['test'], asSecret: { name: 'test', publish: true } }] };
       const binding = { apiVersion, kind: 'SecretBinding', metadata: { name: 'letterlock-test-publish' }, spec };
       return callApi('POST', 'application/json', 'secretbindings?dryRun=All', binding, `apis/${apiVersion}`);
+    },
+  },
+  {
+    guard: 'letterlock-share',
+    what: 'sharing values by someone who may not create pods',
+    attempt: async () => {
+      const minted = await create('serviceaccounts/letterlock-test-editor/token', {
+        apiVersion: 'authentication.k8s.io/v1',
+        kind: 'TokenRequest',
+        spec: { expirationSeconds: 600 },
+      });
+      if (minted.status !== 201) return minted;
+      const { token } = JSON.parse(minted.text).status;
+      const apiVersion = 'letterlock.dev/v1alpha1';
+      const workload = { serviceAccountNames: ['test'], shareEarlierValuesWith: ['test'] };
+      const spec = { workload, secrets: [{ name: 'test', keys: ['test'] }] };
+      const binding = { apiVersion, kind: 'SecretBinding', metadata: { name: 'letterlock-test' }, spec };
+      return callApi('POST', 'application/json', 'secretbindings?dryRun=All', binding, `apis/${apiVersion}`, token);
     },
   },
   {

@@ -74,6 +74,9 @@ spec:
               valueFrom:
                 fieldRef:
                   fieldPath: metadata.name
+            {{- /* Not in the configuration file: servers of earlier releases reject unknown keys there, but ignore unknown variables. */}}
+            - name: LETTERLOCK_KUBERNETES_SHARING
+              value: {{ .Values.policies.enabled | quote }}
             {{- with .Values.extraEnv }}
             {{- toYaml . | nindent 12 }}
             {{- end }}

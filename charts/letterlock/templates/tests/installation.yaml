@@ -27,7 +27,7 @@ metadata:
 rules:
   - apiGroups: ['']
     resources: [serviceaccounts/token]
-    resourceNames: [letterlock-test, {{ .Values.serviceAccount.name }}]
+    resourceNames: [letterlock-test, letterlock-test-editor, {{ .Values.serviceAccount.name }}]
     verbs: [create]
   - apiGroups: ['']
     resources: [pods, configmaps, secrets]
@@ -66,6 +66,56 @@ roleRef:
 subjects:
   - kind: ServiceAccount
     name: letterlock-test
+    namespace: {{ .Release.Namespace }}
+---
+# The test acts as this ServiceAccount to check letterlock-share, which rejects only users who may not create pods.
+apiVersion: v1
+kind: ServiceAccount
+metadata:
+  name: letterlock-test-editor
+  namespace: {{ .Release.Namespace }}
+  labels:
+    {{- $labels | nindent 4 }}
+  annotations:
+    helm.sh/hook: test
+    helm.sh/hook-weight: '-2'
+    helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
+automountServiceAccountToken: false
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: Role
+metadata:
+  name: letterlock-test-editor
+  namespace: {{ .Release.Namespace }}
+  labels:
+    {{- $labels | nindent 4 }}
+  annotations:
+    helm.sh/hook: test
+    helm.sh/hook-weight: '-2'
+    helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
+rules:
+  - apiGroups: [letterlock.dev]
+    resources: [secretbindings]
+    verbs: [create]
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: RoleBinding
+metadata:
+  name: letterlock-test-editor
+  namespace: {{ .Release.Namespace }}
+  labels:
+    {{- $labels | nindent 4 }}
+  annotations:
+    helm.sh/hook: test
+    helm.sh/hook-weight: '-1'
+    helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
+roleRef:
+  apiGroup: rbac.authorization.k8s.io
+  kind: Role
+  name: letterlock-test-editor
+subjects:
+  - kind: ServiceAccount
+    name: letterlock-test-editor
     namespace: {{ .Release.Namespace }}
 ---
 apiVersion: v1

@@ -60,6 +60,7 @@ export const admissionPolicyNames = [
   'server-secrets',
   'server-token',
   'shape',
+  'share',
   'token',
   'trust',
 ] as const;

@@ -7,6 +7,7 @@
  */
 import type { Binding, InvalidBindingReason } from './binding.ts';
 import { decidePublished } from './decide-published.ts';
+import { decideShared } from './decide-shared.ts';
 import { findWaiting, isUnsealed, formatHolderNames } from './find-waiting.ts';
 import {
   conditionTypes,
@@ -36,6 +37,7 @@ interface Verdict {
 type Verdicts = Readonly<Record<ConditionType, Verdict>> & {
   readonly SecretNamesUnique?: Verdict;
   readonly Published?: Verdict;
+  readonly Shared?: Verdict;
 };
 
 /**
@@ -104,9 +106,11 @@ export function decideBinding(binding: Binding, observed: ObservedBinding): Bind
       : { ...populated };
   const ready = { Accepted: accepted, Populated: populated, Delivered: delivered }[binding.readyWhen];
   const hasClaims = binding.secrets.some(({ asSecret }) => asSecret !== undefined);
+  const shared = decideShared(binding, observed);
   const verdicts: Verdicts = {
     ...(hasClaims ? { SecretNamesUnique: decideNamesUnique(observed) } : {}),
     ...(published === undefined ? {} : { Published: published }),
+    ...(shared === undefined ? {} : { Shared: shared }),
     Accepted: accepted,
     Populated: populated,
     Delivered: delivered,
@@ -280,7 +284,7 @@ function buildConditions(
   verdicts: Verdicts,
   context: { readonly generation: number; readonly nowSeconds: number; readonly conditions: readonly Condition[] },
 ): readonly Condition[] {
-  return [...conditionTypes, 'SecretNamesUnique' as const, 'Published' as const].flatMap((type) => {
+  return ([...conditionTypes, 'SecretNamesUnique', 'Published', 'Shared'] as const).flatMap((type) => {
     const verdict = verdicts[type];
     if (verdict === undefined) return [];
     const before = context.conditions.find((each) => each.type === type);

@@ -47,14 +47,16 @@ export function findWaiting(
     return { reason: isReplaced ? 'InstanceReplaced' : 'NotWritten', message };
   }
   for (const secret of secrets) {
-    const problem = describeMissingRecipients(binding, secret, observed.recipientPrefix);
-    if (problem === undefined) continue;
-    return { reason: 'RewriteNeeded', message: `${secret.name} ${problem}: ${formatWriteCommand(place, secret)}` };
+    const message =
+      binding.keyHeldBy === 'Service'
+        ? describeMissingAccounts(binding, secret, observed)
+        : describeMissingHolders(binding, secret);
+    if (message !== undefined) return { reason: 'RewriteNeeded', message };
   }
   const lacking = secrets.find(({ missing = [] }) => missing.length > 0);
   if (lacking !== undefined) {
     // A one-time secret has no stored version whose other keys an update could carry over.
-    const command = binding.secrets.some(({ name, opens }) => name === lacking.name && opens === 'Once')
+    const command = opensOnce(binding, lacking)
       ? formatWriteCommand(place, lacking)
       : `letterlock secret update ${lacking.name} --binding ${place}`;
     const message = `${lacking.name} was written without ${lacking.missing!.join(', ')}, which the binding requires: ${command}`;
@@ -72,27 +74,50 @@ export function isUnsealed(
 }
 
 /**
- * Describes the required recipients that a secret's latest version was not encrypted to, or returns undefined if no
- * recipient is missing. If the binding has keepers, encryption to any one keeper is enough.
+ * Describes the ServiceAccounts that cannot receive a secret's latest version, with the commands that fix it. Returns
+ * undefined if every ServiceAccount of the binding can receive the version.
  */
-function describeMissingRecipients(
-  { keyHeldBy, holders, serviceAccountNames, secrets }: Binding,
-  { name: secret, recipients = [] }: ObservedSecret,
-  recipientPrefix: string,
+function describeMissingAccounts(
+  binding: Binding,
+  secret: ObservedSecret,
+  { recipientPrefix, isSharingEnabled }: Pick<ObservedBinding, 'recipientPrefix' | 'isSharingEnabled'>,
 ): string | undefined {
-  if (keyHeldBy === 'Service') {
-    const isForAll = serviceAccountNames.every((name) => recipients.includes(`${recipientPrefix}${name}`));
-    return isForAll ? undefined : 'was written before a ServiceAccount was added to the binding';
-  }
+  const { namespace, name, serviceAccountNames, sharedWith } = binding;
+  const { recipients = [] } = secret;
+  // The service cannot share a one-time secret, or a version that an earlier binding of this name encrypted to keepers.
+  const canShare =
+    isSharingEnabled === true && !opensOnce(binding, secret) && !recipients.some((each) => each.startsWith('k:'));
+  const lacking = serviceAccountNames.filter(
+    (account) => !recipients.includes(`${recipientPrefix}${account}`) && !(canShare && sharedWith.includes(account)),
+  );
+  if (lacking.length === 0) return undefined;
+  const cause = `${secret.name} was written before a ServiceAccount was added to the binding (${lacking.join(', ')})`;
+  const write = formatWriteCommand(`${namespace}/${name}`, secret);
+  if (!canShare) return `${cause}: ${write}`;
+  const patch = JSON.stringify({ spec: { workload: { shareEarlierValuesWith: [...sharedWith, ...lacking] } } });
+  return `${cause}. Write new values with "${write}", or share the stored values as a user who may create pods: kubectl -n ${namespace} patch secretbinding ${name} --type merge -p '${patch}'`;
+}
+
+/**
+ * Describes the keepers or readers that a secret's latest version was not encrypted to, with the command that fixes it.
+ * Returns undefined if none is missing. If the binding has keepers, encryption to any one keeper is enough.
+ */
+function describeMissingHolders(binding: Binding, secret: ObservedSecret): string | undefined {
+  const { namespace, name, keyHeldBy, holders } = binding;
+  const { recipients = [] } = secret;
   const lacking = holders.filter(({ thumbprint }) => !recipients.includes(`k:${thumbprint}`));
+  const write = formatWriteCommand(`${namespace}/${name}`, secret);
   if (keyHeldBy === 'Pod') {
     // A one-time secret is encrypted directly to the pod, so no keeper has to be among its recipients.
-    if (secrets.some(({ name, opens }) => name === secret && opens === 'Once')) return undefined;
-    return lacking.length < holders.length ? undefined : "was not encrypted to any of the binding's keepers";
+    if (opensOnce(binding, secret) || lacking.length < holders.length) return undefined;
+    return `${secret.name} was not encrypted to any of the binding's keepers: ${write}`;
   }
-  return lacking.length === 0
-    ? undefined
-    : `was not encrypted to these readers of the binding (${formatHolderNames(lacking)})`;
+  if (lacking.length === 0) return undefined;
+  return `${secret.name} was not encrypted to these readers of the binding (${formatHolderNames(lacking)}): ${write}`;
+}
+
+function opensOnce({ secrets }: Binding, secret: Pick<ObservedSecret, 'name'>): boolean {
+  return secrets.some(({ name, opens }) => name === secret.name && opens === 'Once');
 }
 
 /** Formats the names of a binding's keepers or readers for a message. */

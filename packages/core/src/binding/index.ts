@@ -6,6 +6,7 @@ export { readBinding, type Binding } from './binding.ts';
 export { decideBinding, decideInvalidBinding, withMissingKeys } from './decide-binding.ts';
 export type { PublishedReason, PublishedSecret } from './decide-published.ts';
 export { decideRecipient, type ObservedRefusal, type RecipientDecision } from './decide-recipient.ts';
+export { withoutSharing } from './decide-shared.ts';
 export { findWaiting } from './find-waiting.ts';
 export {
   readObservedPod,

@@ -76,6 +76,8 @@ export interface ObservedBinding {
   /** The prefix of the ServiceAccounts' SPIFFE ids: `spiffe://<td>/ns/<ns>/sa/`. */
   readonly recipientPrefix: string;
   readonly publishing?: ObservedPublishing;
+  /** Whether the server applies `shareEarlierValuesWith`, `recipients` and `allowCopyFrom`. The default is false. */
+  readonly isSharingEnabled?: boolean | undefined;
   /** Describes another binding's conflicting claim to the name of a Kubernetes Secret, if there is one. */
   readonly claimConflict?: string | undefined;
 }
@@ -84,8 +86,8 @@ export const conditionTypes = ['Ready', 'Reconciling', 'Stalled', 'Accepted', 'P
 export type ConditionType = (typeof conditionTypes)[number];
 
 export interface Condition {
-  /** Only a binding that uses `asSecret` has the conditions `SecretNamesUnique` and, if it publishes, `Published`. */
-  readonly type: ConditionType | 'SecretNamesUnique' | 'Published';
+  /** A binding has `SecretNamesUnique`, `Published` and `Shared` only if it uses the fields that they report on. */
+  readonly type: ConditionType | 'SecretNamesUnique' | 'Published' | 'Shared';
   readonly status: 'True' | 'False' | 'Unknown';
   readonly observedGeneration: number;
   readonly lastTransitionTime: string;

@@ -32,6 +32,13 @@ describe('registration with a binding as evidence', () => {
     await expect(register()).resolves.toMatchObject({ created: true, id: keyset.id });
   });
 
+  test("accepts a key that is one of the binding's recipients, and no other key", async () => {
+    fixture.bindings.put(liveBinding({ recipients: [{ name: 'dba', thumbprint: hash43('x') }] }));
+    await expect(register()).rejects.toMatchObject({ code: 'denied', reason: 'evidence_binding' });
+    fixture.bindings.put(liveBinding({ recipients: [{ name: 'dba', thumbprint: keyset.id }] }));
+    await expect(register()).resolves.toMatchObject({ created: true, id: keyset.id });
+  });
+
   const now = new RegistryFixture().clock.nowSeconds();
   test.each([
     { name: 'that lists another key', listed: { thumbprint: hash43('x') } },

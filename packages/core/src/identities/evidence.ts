@@ -50,8 +50,9 @@ const checkers: { readonly [T in Evidence['t']]: Checker<T> } = {
     const isWriter = binding?.writers.identities.some(
       ({ thumbprint, notAfter }) => thumbprint === id && (notAfter === undefined || clock.nowSeconds() < notAfter),
     );
-    const isHolder = binding?.holders?.some(({ thumbprint }) => thumbprint === id);
-    if (isWriter !== true && isHolder !== true) throw createDeniedError('evidence_binding');
+    const readers = [...(binding?.holders ?? []), ...(binding?.recipients ?? [])];
+    if (isWriter !== true && !readers.some(({ thumbprint }) => thumbprint === id))
+      throw createDeniedError('evidence_binding');
     return { kind: 'binding' };
   },
 };

@@ -123,6 +123,7 @@ export function openKubernetes(parts: ServerParts, api: ApiClient | undefined): 
     injection,
     forms,
     publisher,
+    isSharingEnabled: kubernetes.sharing,
     service: injection === undefined ? 'the service' : `${injection.directOrigin} and ${injection.agentTarget}`,
     events,
     nowSeconds: () => clock.nowSeconds(),

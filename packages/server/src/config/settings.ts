@@ -269,6 +269,10 @@ export const settings = {
     ...booleanSetting,
     help: "Whether the Helm chart's admission policies are installed. If so, the leader replica tests that Kubernetes enforces them.",
   },
+  'kubernetes.sharing': {
+    ...booleanSetting,
+    help: 'Whether the server applies the SecretBinding fields that extend access to stored values: shareEarlierValuesWith, allowCopyFrom, and recipients unless keyHeldBy is Reader. Turn it on only if the admission policy letterlock-share is installed.',
+  },
   'kubernetes.publisher.serviceAccount': {
     read: readers.objectName,
     help: 'ServiceAccount of the publisher, in kubernetes.namespace. Its pods may read every secret whose binding sets asSecret.publish. If this is not set, nothing is published.',

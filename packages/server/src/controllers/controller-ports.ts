@@ -88,6 +88,8 @@ export interface ControllerOptions {
   readonly forms: () => AcceptedAgentConfigs;
   /** The publisher, or undefined if it is turned off. */
   readonly publisher?: PublisherScope | undefined;
+  /** Whether bindings may use `shareEarlierValuesWith`, `recipients` and `allowCopyFrom`. The default is false. */
+  readonly isSharingEnabled?: boolean | undefined;
   readonly events: EventRecorder;
   readonly nowSeconds: () => number;
   readonly monotonicSeconds: () => number;

@@ -95,6 +95,7 @@ export class Controller {
       pods,
       isCurrent: () => freshness.pods.isCurrent() && freshness.bindings.isCurrent(),
       isListed: () => this.#hasBindings,
+      isSharingEnabled: options.isSharingEnabled,
     });
     const view: ControllerView = {
       options,

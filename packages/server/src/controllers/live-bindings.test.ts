@@ -10,12 +10,13 @@ interface Change {
   readonly bindingMetadata?: object;
   readonly spec?: object;
   readonly isListed?: boolean;
+  readonly isSharingEnabled?: boolean;
 }
 
 const metadata = { name: 'orders-1', namespace: 'shop', uid: 'u', resourceVersion: '1' };
 
 /** Creates a view of one binding and one pod that it selects, with the given changes to either. */
-function createView({ pod = {}, podMetadata = {}, bindingMetadata = {}, spec = {}, isListed = true }: Change) {
+function createView({ pod = {}, podMetadata = {}, bindingMetadata = {}, spec = {}, isListed = true, ...more }: Change) {
   const pods = new ObjectStore<CachedPod>();
   pods.put(
     trimPod({
@@ -41,10 +42,39 @@ function createView({ pod = {}, podMetadata = {}, bindingMetadata = {}, spec = {
     pods,
     isCurrent: () => true,
     isListed: () => isListed,
+    ...more,
   });
 }
 
 const timeOfDeath = '2026-01-01T00:00:00Z';
+
+describe('the fields that share stored values', () => {
+  const recipients = [{ name: 'dba', thumbprint: 'd' }];
+  const allowCopyFrom = { binding: 'old', secret: 'db' };
+  const spec = {
+    workload: { serviceAccountNames: ['orders'], shareEarlierValuesWith: ['orders'] },
+    recipients,
+    secrets: [{ name: 'db', keys: ['a'], allowCopyFrom }],
+  };
+
+  test('are part of the view if sharing is enabled', () => {
+    const binding = createView({ spec, isSharingEnabled: true }).findBinding('shop', 'db');
+    expect(binding).toMatchObject({ sharedWith: ['orders'], recipients, secrets: [{ allowCopyFrom }] });
+  });
+
+  test('are ignored by default', () => {
+    const world = createView({ spec });
+    for (const binding of [world.findBinding('shop', 'db'), world.listBindings('shop')[0]]) {
+      expect(binding).toMatchObject({ sharedWith: [], recipients: [] });
+      expect(binding?.secrets).toEqual([{ name: 'db', keys: ['a'], opens: 'Unlimited' }]);
+    }
+  });
+
+  test('do not include the readers of a Reader binding, which need no sharing', () => {
+    const world = createView({ spec: { keyHeldBy: 'Reader', recipients } });
+    expect(world.findBinding('shop', 'db')?.holders).toEqual(recipients);
+  });
+});
 
 describe('createBindingView()', () => {
   test('returns the keepers that a pod’s agent trusts, and undefined without a list or a pod', () => {

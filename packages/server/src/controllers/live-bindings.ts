@@ -8,6 +8,7 @@ import {
   readBinding,
   readObservedPod,
   selectsPod,
+  withoutSharing,
   type Binding,
   type BindingMountSpec,
   type InjectionContext,
@@ -46,10 +47,15 @@ export function createBindingView(options: {
   readonly isCurrent: () => boolean;
   /** Returns whether all SecretBindings have been listed at least once. */
   readonly isListed: () => boolean;
+  /** Whether the view includes `shareEarlierValuesWith`, `recipients` and `allowCopyFrom`. The default is false. */
+  readonly isSharingEnabled?: boolean | undefined;
 }): BindingView {
   const parsed = new WeakMap<KubernetesObject, ReturnType<typeof readBinding>>();
   const parseCached = (object: KubernetesObject): ReturnType<typeof readBinding> => {
-    const binding = parsed.get(object) ?? readBinding(object);
+    const cached = parsed.get(object);
+    if (cached !== undefined) return cached;
+    const declared = readBinding(object);
+    const binding = 'fault' in declared || options.isSharingEnabled === true ? declared : withoutSharing(declared);
     parsed.set(object, binding);
     return binding;
   };

@@ -76,6 +76,7 @@ export function createBindingReconciler(view: ControllerView): Reconcile {
       conditions,
       recipientPrefix: formatWorkloadSelector({ td, ns: binding.namespace, sa: '' }),
       publishing: { publisher: options.publisher, entries: readPublished(object) },
+      isSharingEnabled: options.isSharingEnabled,
     };
     const { name } = binding;
     const keepers = binding.keyHeldBy === 'Pod' ? binding.holders : undefined;
