@@ -203,8 +203,13 @@ openshift: auto
 # docs/concepts/kubernetes-security.md
 policies:
   # Install the admission policies. Without them, anyone with edit permissions in a namespace can obtain the
-  # ServiceAccount tokens with which the pods in that namespace authenticate to Letterlock
+  # ServiceAccount tokens with which the pods in that namespace authenticate to Letterlock. The service then also
+  # ignores the SecretBinding fields that share stored values
   enabled: true
+  # Install the MutatingAdmissionPolicy that fills in `shareEarlierValuesWith` when a user who may create pods adds a
+  # ServiceAccount to a binding. `auto` does this if the cluster serves that resource, as Kubernetes 1.36 does. `helm
+  # template` cannot detect the resource without `--api-versions`, so set `true` there. It requires `policies.enabled`
+  shareWithAddedServiceAccounts: auto
 # How the CLI reaches the service when no address is configured: through `kubectl port-forward`
 kubectlAccess:
   # The Kubernetes groups whose members may read the server pods and forward ports to them. The service still

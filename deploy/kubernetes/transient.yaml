@@ -1938,6 +1938,8 @@ spec:
               valueFrom:
                 fieldRef:
                   fieldPath: metadata.name
+            - name: LETTERLOCK_KUBERNETES_SHARING
+              value: "true"
           ports:
             - name: direct
               containerPort: 8443
@@ -2489,6 +2491,48 @@ spec:
     - expression: oldObject != null && object.spec == oldObject.spec && dyn(object).metadata.?ownerReferences == dyn(oldObject).metadata.?ownerReferences
       message: 'letterlock: the service may not create a SecretBinding or change its spec or owners'
 ---
+# Source: letterlock/templates/policies/sharing.yaml
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: letterlock-share
+  labels:
+    app.kubernetes.io/name: letterlock
+    app.kubernetes.io/instance: letterlock
+    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: letterlock-0.1.0
+    app.kubernetes.io/component: guard
+spec:
+  failurePolicy: Fail
+  matchConstraints:
+    matchPolicy: Equivalent
+    resourceRules:
+      - apiGroups: [ 'letterlock.dev' ]
+        apiVersions: [ v1alpha1 ]
+        operations:
+          - CREATE
+          - UPDATE
+        resources:
+          - secretbindings
+        scope: Namespaced
+  variables:
+    - expression: authorizer.group('').resource('pods').namespace(request.namespace).check('create').allowed()
+      name: mayCreatePods
+    - expression: object.spec.?workload.?shareEarlierValuesWith.orValue([]).filter(n, n in object.spec.workload.serviceAccountNames)
+      name: shared
+    - expression: 'oldObject == null ? [] : oldObject.spec.?workload.?shareEarlierValuesWith.orValue([]).filter(n, n in oldObject.spec.workload.serviceAccountNames)'
+      name: formerShared
+    - expression: 'oldObject == null ? [] : oldObject.spec.?recipients.orValue([]).map(r, r.thumbprint)'
+      name: formerRecipients
+  validations:
+    - expression: variables.shared.all(n, n in variables.formerShared) || variables.mayCreatePods
+      message: 'letterlock: you need permission to create pods in this namespace to share earlier values with a ServiceAccount. Leave its name out of spec.workload.shareEarlierValuesWith, and it receives only later writes'
+    - expression: object.spec.?keyHeldBy.orValue('') == 'Reader' || object.spec.?recipients.orValue([]).all(r, r.thumbprint in variables.formerRecipients) || variables.mayCreatePods
+      message: 'letterlock: you need permission to create pods in this namespace to add a key to spec.recipients, unless keyHeldBy is Reader'
+    - expression: object.spec.secrets.all(s, !has(s.allowCopyFrom) || (oldObject != null && oldObject.spec.secrets.exists(o, o.name == s.name && o.?allowCopyFrom == s.?allowCopyFrom))) || variables.mayCreatePods
+      message: 'letterlock: you need permission to create pods in this namespace to set or change allowCopyFrom'
+---
 # Source: letterlock/templates/policies/tokens.yaml
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
@@ -2744,6 +2788,22 @@ metadata:
     app.kubernetes.io/component: guard
 spec:
   policyName: letterlock-binding
+  validationActions: [ Deny ]
+---
+# Source: letterlock/templates/policies/sharing.yaml
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: letterlock-share
+  labels:
+    app.kubernetes.io/name: letterlock
+    app.kubernetes.io/instance: letterlock
+    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: letterlock-0.1.0
+    app.kubernetes.io/component: guard
+spec:
+  policyName: letterlock-share
   validationActions: [ Deny ]
 ---
 # Source: letterlock/templates/policies/tokens.yaml

@@ -182,6 +182,10 @@ automountServiceAccountToken: false
 --- # v1 ServiceAccount letterlock-system/letterlock-test
 # transient:
 { metadata: { labels: { <<: letterlock.labels }, annotations: { helm.sh/hook: test, helm.sh/hook-weight: "-2", helm.sh/hook-delete-policy: "before-hook-creation,hook-succeeded" } } }
+--- # v1 ServiceAccount letterlock-system/letterlock-test-editor
+# transient:
+metadata: { labels: { <<: letterlock.labels }, annotations: { helm.sh/hook: test, helm.sh/hook-weight: "-2", helm.sh/hook-delete-policy: "before-hook-creation,hook-succeeded" } }
+automountServiceAccountToken: false
 --- # v1 ConfigMap letterlock-system/letterlock-test
 # transient:
 metadata: { labels: { <<: letterlock.labels }, annotations: { helm.sh/hook: test, helm.sh/hook-weight: "-1", helm.sh/hook-delete-policy: "before-hook-creation,hook-succeeded" } }
@@ -215,12 +219,16 @@ rules:
 # transient:
 metadata: { labels: { <<: letterlock.labels }, annotations: { helm.sh/hook: test, helm.sh/hook-weight: "-2", helm.sh/hook-delete-policy: "before-hook-creation,hook-succeeded" } }
 rules:
-  - { apiGroups: [ "" ], resources: [ serviceaccounts/token ], resourceNames: [ letterlock-test, letterlock-server ], verbs: [ create ] }
+  - { apiGroups: [ "" ], resources: [ serviceaccounts/token ], resourceNames: [ letterlock-test, letterlock-test-editor, letterlock-server ], verbs: [ create ] }
   - { apiGroups: [ "" ], resources: [ pods, configmaps, secrets ], verbs: [ create ] }
   - { apiGroups: [ letterlock.dev ], resources: [ secretbindings ], verbs: [ create ] }
   - { apiGroups: [ "" ], resources: [ pods/exec ], resourceNames: [ letterlock-server-test ], verbs: [ create ] }
   - { apiGroups: [ "" ], resources: [ pods ], resourceNames: [ letterlock-test ], verbs: [ delete, patch ] }
   - { apiGroups: [ "" ], resources: [ pods/ephemeralcontainers ], resourceNames: [ letterlock-server-0 ], verbs: [ patch ] }
+--- # rbac.authorization.k8s.io/v1 Role letterlock-system/letterlock-test-editor
+# transient:
+metadata: { labels: { <<: letterlock.labels }, annotations: { helm.sh/hook: test, helm.sh/hook-weight: "-2", helm.sh/hook-delete-policy: "before-hook-creation,hook-succeeded" } }
+rules: [ { apiGroups: [ letterlock.dev ], resources: [ secretbindings ], verbs: [ create ] } ]
 --- # rbac.authorization.k8s.io/v1 RoleBinding letterlock-system/letterlock-clean-up
 # transient:
 metadata: { labels: { <<: letterlock.labels }, annotations: { helm.sh/hook: post-delete, helm.sh/hook-weight: "-1", helm.sh/hook-delete-policy: "before-hook-creation,hook-succeeded" } }
@@ -231,6 +239,11 @@ subjects: [ { kind: ServiceAccount, name: letterlock-clean-up, namespace: letter
 metadata: { labels: { <<: letterlock.labels }, annotations: { helm.sh/hook: test, helm.sh/hook-weight: "-1", helm.sh/hook-delete-policy: "before-hook-creation,hook-succeeded" } }
 roleRef: { apiGroup: rbac.authorization.k8s.io, kind: Role, name: letterlock-test }
 subjects: [ { kind: ServiceAccount, name: letterlock-test, namespace: letterlock-system } ]
+--- # rbac.authorization.k8s.io/v1 RoleBinding letterlock-system/letterlock-test-editor
+# transient:
+metadata: { labels: { <<: letterlock.labels }, annotations: { helm.sh/hook: test, helm.sh/hook-weight: "-1", helm.sh/hook-delete-policy: "before-hook-creation,hook-succeeded" } }
+roleRef: { apiGroup: rbac.authorization.k8s.io, kind: Role, name: letterlock-test-editor }
+subjects: [ { kind: ServiceAccount, name: letterlock-test-editor, namespace: letterlock-system } ]
 --- # v1 Pod letterlock-system/letterlock-test
 # transient:
 metadata: { labels: { <<: letterlock.labels, app.kubernetes.io/component: test }, annotations: { helm.sh/hook: test, helm.sh/hook-delete-policy: "before-hook-creation,hook-succeeded" } }
