@@ -1,5 +1,7 @@
 /** Checks how the MutatingAdmissionPolicy maintains `shareEarlierValuesWith` for each way of editing a binding. @module */
 import assert from 'node:assert/strict';
+import { mkdirSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import type { Step } from '../run/story.ts';
 import type { World } from '../run/world.ts';
 import { bindingEditor, editor, serverAccount, serviceNamespace, shop } from './world.ts';
@@ -11,8 +13,8 @@ interface Stored {
 
 /** One request, and the list that the binding must have afterwards. */
 interface Edit {
-  /** The kubectl command. All commands except `patch` receive a whole manifest. */
-  readonly by: 'apply' | 'apply --server-side' | 'replace' | 'patch';
+  /** The kubectl command, or Helm. All except `patch` receive a whole manifest. */
+  readonly by: 'apply' | 'apply --server-side' | 'replace' | 'patch' | 'helm';
   readonly accounts?: readonly string[];
   /** The list in the request. A patch removes the field if this is null. */
   readonly declares?: readonly string[] | null;
@@ -21,6 +23,7 @@ interface Edit {
   readonly expects: readonly string[] | undefined;
 }
 
+const type = { apiVersion: 'letterlock.dev/v1alpha1', kind: 'SecretBinding' };
 const server = `--as=system:serviceaccount:${serviceNamespace}:${serverAccount}`;
 
 const histories: Readonly<Record<string, readonly Edit[]>> = {
@@ -47,6 +50,16 @@ const histories: Readonly<Record<string, readonly Edit[]>> = {
       ],
     ]),
   ),
+  'a Helm upgrade shares with an added ServiceAccount, and later upgrades preserve that': [
+    { by: 'helm', accounts: ['a'], expects: undefined },
+    { by: 'helm', accounts: ['a', 'b'], expects: ['b'] },
+    { by: 'helm', accounts: ['b'], expects: ['b'] },
+  ],
+  'a list that was copied into the manifest is left alone': [
+    { by: 'apply', accounts: ['a'], expects: undefined },
+    { by: 'apply', accounts: ['a', 'b'], expects: ['b'] },
+    { by: 'apply', accounts: ['a', 'b', 'c'], declares: ['b'], expects: ['b'] },
+  ],
   '"kubectl replace" preserves the list, and "kubectl patch" can remove it': [
     { by: 'apply', accounts: ['a'], expects: undefined },
     { by: 'patch', declares: ['a'], expects: ['a'] },
@@ -67,11 +80,18 @@ const histories: Readonly<Record<string, readonly Edit[]>> = {
 function send(world: World, name: string, { by, accounts, declares, user = editor }: Omit<Edit, 'expects'>): Stored {
   const workload = { serviceAccountNames: accounts, shareEarlierValuesWith: declares };
   const manifest = {
-    apiVersion: 'letterlock.dev/v1alpha1',
-    kind: 'SecretBinding',
+    ...type,
     metadata: { name, namespace: shop },
     spec: { workload, secrets: [{ name: 'db', keys: ['password'] }] },
   };
+  if (by === 'helm') {
+    const chart = join(world.folder, name);
+    mkdirSync(join(chart, 'templates'), { recursive: true });
+    writeFileSync(join(chart, 'Chart.yaml'), JSON.stringify({ apiVersion: 'v2', name, version: '1.0.0' }));
+    writeFileSync(join(chart, 'templates/binding.yaml'), JSON.stringify(manifest, undefined, 2));
+    world.helm(`upgrade --install ${name} ${chart} --namespace ${shop}`);
+    return world.read(`-n ${shop} lsb ${name}`) as Stored;
+  }
   const words =
     by === 'patch' ? `patch lsb ${name} --type=merge -p ${JSON.stringify({ spec: { workload } })}` : `${by} -f -`;
   return JSON.parse(
@@ -102,12 +122,13 @@ export const steps: readonly Step[] = [
     run(world) {
       send(world, 'finalized', { by: 'apply', accounts: ['a'] });
       const before = send(world, 'finalized', { by: 'apply', accounts: ['a', 'b'] });
-      const patch = `-n ${shop} patch lsb finalized ${server} --dry-run=server --type=merge -o json -p`;
-      const after = JSON.parse(
-        world.kubectl(`${patch} {"metadata":{"finalizers":["letterlock.dev/purge"]}}`),
-      ) as Stored;
+      // The server may not get bindings, which "kubectl patch" would do first.
+      const words = `-n ${shop} apply --server-side --force-conflicts --dry-run=server ${server} -o json -f -`;
+      const finalizer = { ...type, metadata: { name: 'finalized', finalizers: ['letterlock.dev/purge'] } };
+      const after = JSON.parse(world.kubectl(words, { input: JSON.stringify(finalizer) })) as Stored;
       assert.deepEqual([after.spec, after.metadata.generation], [before.spec, before.metadata.generation]);
-      const { stderr } = world.tryKubectl(`${patch} {"spec":{"workload":{"serviceAccountNames":["a","b","c"]}}}`);
+      const widened = { ...finalizer, spec: { workload: { serviceAccountNames: ['c'] } } };
+      const { stderr } = world.tryKubectl(words, { input: JSON.stringify(widened) });
       assert.match(stderr, /ValidatingAdmissionPolicy 'letterlock-binding'/);
     },
   },

@@ -24,7 +24,7 @@ also in serviceAccountNames, so the policy compares the names that are in both l
 {{- $wanted := toString .Values.policies.shareWithAddedServiceAccounts }}
 {{- if or (eq $wanted "true") (and (ne $wanted "false") (.Capabilities.APIVersions.Has "admissionregistration.k8s.io/v1/MutatingAdmissionPolicy")) }}
 {{- /* True if a manifest sets the list. A change by "kubectl patch" or "kubectl edit" is not applied again, so it does not count. */}}
-{{- $isDeclared := "%s.metadata.?managedFields.orValue([]).exists(m, !(m.?manager.orValue('') in ['kubectl-patch', 'kubectl-edit']) && m.?fieldsV1[?'f:spec'][?'f:workload'][?'f:shareEarlierValuesWith'].hasValue())" }}
+{{- $isDeclared := "(%[1]s.metadata.?annotations[?'kubectl.kubernetes.io/last-applied-configuration'].orValue('').contains('shareEarlierValuesWith') || %[1]s.metadata.?managedFields.orValue([]).exists(m, !(m.?manager.orValue('') in ['kubectl-patch', 'kubectl-edit']) && m.?fieldsV1[?'f:spec'][?'f:workload'][?'f:shareEarlierValuesWith'].hasValue()))" }}
 ---
 # Maintains shareEarlierValuesWith for bindings whose manifest does not set it. The API server validates the result with
 # letterlock-share and letterlock-binding, so this policy grants nothing, and an error in it need not block an edit.
