@@ -69,6 +69,7 @@ const forPeople = 'people who exchange secrets with each other, or inspect them'
 export const otherRoutes: Readonly<Record<Exclude<RouteName, keyof typeof deliveryRoutes>, string>> = {
   bindingKey: 'writers of bindings whose key the service holds',
   envelopeKey: 'writers of bindings whose key the service holds',
+  prepareVersion: 'writers of bindings whose key the service holds',
   nonce: 'other HTTP clients',
   openapi: 'other HTTP clients',
   bundle: 'other HTTP clients',

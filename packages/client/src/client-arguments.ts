@@ -10,6 +10,12 @@ import type { GiveShareOptions, InitialiseOptions } from './admin/unseal.ts';
 import * as kinds from './arguments/argument-kinds.ts';
 import type { Signature } from './arguments/check-arguments.ts';
 import type { ReadBindingSecretOptions, WriteBindingSecretOptions } from './bindings/binding-secrets.ts';
+import type {
+  CopyBindingSecretOptions,
+  ExportBindingSecretOptions,
+  RollbackBindingSecretOptions,
+  UpdateBindingSecretOptions,
+} from './bindings/change-options.ts';
 import type { BindingSecretName } from './bindings/encrypt-binding-secret.ts';
 import type { KeyRequestsOptions, PassKeysOptions, RefuseKeysOptions } from './bindings/keeper-calls.ts';
 import type { BindingPlace } from './bindings/key-holders.ts';
@@ -29,6 +35,15 @@ const { nullable, optional, options } = kinds;
 const { text, count, callback, callOptions, decision, keyset, path, wrapId, token } = kinds;
 const { bindingMembers, bindingSecretMembers, callMembers, contentMembers, wrapMembers } = kinds;
 const readMembers = { ver: optional(count), isWriterAllowed: optional(decision) };
+const changeMembers = {
+  ...callMembers,
+  ...bindingSecretMembers,
+  keyHeldBy: kinds.keyHolder,
+  to: optional(kinds.identityIds),
+  alsoTo: optional(kinds.identityIds),
+  isWriterAllowed: optional(decision),
+  values: optional(kinds.values),
+};
 const anyOperation: Signature = { name: kinds.operation, args: kinds.document };
 
 const clientOptionsKind = options<ClientOptions>({
@@ -139,8 +154,35 @@ export const methods = {
       ver: optional(count),
     }),
   },
+  updateBindingSecret: {
+    options: options<UpdateBindingSecretOptions>({ ...changeMembers, remove: optional(kinds.secretKeys) }),
+  },
+  rollbackBindingSecret: { options: options<RollbackBindingSecretOptions>({ ...changeMembers, ver: count }) },
+  copyBindingSecret: {
+    options: options<CopyBindingSecretOptions>({
+      ...changeMembers,
+      from: options<CopyBindingSecretOptions['from']>({
+        binding: kinds.bindingName,
+        secret: kinds.secretName,
+        keyHeldBy: kinds.keyHolder,
+        ver: optional(count),
+      }),
+    }),
+  },
+  exportBindingSecret: {
+    options: options<ExportBindingSecretOptions>({
+      ...changeMembers,
+      ver: optional(count),
+      remove: optional(kinds.secretKeys),
+    }),
+  },
   readBindingSecret: {
-    options: options<ReadBindingSecretOptions>({ ...callMembers, ...bindingSecretMembers, ...readMembers }),
+    options: options<ReadBindingSecretOptions>({
+      ...callMembers,
+      ...bindingSecretMembers,
+      ...readMembers,
+      keyHeldBy: optional(kinds.keyHolder),
+    }),
   },
   readPublishedSecret: { name: options<BindingSecretName>(bindingSecretMembers), options: callOptions },
   registerTokenWriter: { token, options: callOptions },

@@ -14,6 +14,8 @@ import type {
 } from '@letterlock/protocol';
 import * as administration from './admin/operations.ts';
 import * as bindingSecrets from './bindings/binding-secrets.ts';
+import { BindingChanges } from './bindings/change-binding-secret.ts';
+import type * as changes from './bindings/change-options.ts';
 import { checkArguments, checkMethods } from './arguments/check-arguments.ts';
 import { createSession, type ClientOptions, type EnrolOptions } from './client-options.ts';
 import { Deadline, type CallOptions } from './transport/deadline.ts';
@@ -65,6 +67,7 @@ export class LetterlockClient implements Disposable {
   readonly #session: Session;
   readonly #keysets: KeysetCache;
   readonly #secrets: secrets.SecretCalls;
+  readonly #changes: BindingChanges;
   readonly #next = new NextVersions();
 
   static {
@@ -80,6 +83,8 @@ export class LetterlockClient implements Disposable {
     this.#session = createSession(options);
     this.#keysets = new KeysetCache(this.#session, options.sequences);
     this.#secrets = new secrets.SecretCalls(this.#session, this.#keysets, options.versions, this.#next);
+    const calls = { session: this.#session, keysets: this.#keysets, secrets: this.#secrets };
+    this.#changes = new BindingChanges(calls, this.#next);
   }
 
   /**
@@ -348,8 +353,45 @@ export class LetterlockClient implements Disposable {
   }
 
   /**
-   * Reads one version of a binding's secret, by default the latest. The identity must be one of the binding's readers
-   * or keepers.
+   * Sets or removes some keys of a binding's secret, and stores the result as a new version. The other keys stay, also
+   * if another writer changes one of them at the same time.
+   * @throws ProblemError 'bad_request' (reason `keys_differ`) if the keys do not fit the binding, or 'denied' with the
+   * reason `holder_needed` or `earlier_values_not_shared`.
+   * @throws LetterlockError 'not_found' or 'gone' if there is no stored version, and the errors of `writeBindingSecret`.
+   */
+  async updateBindingSecret(options: changes.UpdateBindingSecretOptions): Promise<changes.ChangedBindingSecret> {
+    return this.#changes.update(options, new Deadline(options));
+  }
+
+  /**
+   * Stores the values of an earlier version of a binding's secret as a new version.
+   * @throws The errors of `updateBindingSecret`.
+   */
+  async rollbackBindingSecret(options: changes.RollbackBindingSecretOptions): Promise<changes.ChangedBindingSecret> {
+    return this.#changes.rollback(options, new Deadline(options));
+  }
+
+  /**
+   * Stores the values of another secret in the same namespace as a new version of a binding's secret.
+   * @throws ProblemError 'denied' (reason `copy_not_allowed`) if the service holds the key and the destination has no
+   * matching `allowCopyFrom`, or 'bad_request' (reason `holder_differs`) if it holds the key of only one of the two.
+   * @throws The errors of `updateBindingSecret`.
+   */
+  async copyBindingSecret(options: changes.CopyBindingSecretOptions): Promise<changes.ChangedBindingSecret> {
+    return this.#changes.copy(options, new Deadline(options));
+  }
+
+  /**
+   * Encrypts a stored version of a binding's secret for a SecretEnvelope, and signs the result. Nothing is stored.
+   * @throws The errors of `updateBindingSecret`.
+   */
+  async exportBindingSecret(options: changes.ExportBindingSecretOptions): Promise<changes.ExportedBindingSecret> {
+    return this.#changes.export(options, new Deadline(options));
+  }
+
+  /**
+   * Reads one version of a binding's secret, by default the latest. The identity must be one of the binding's
+   * recipients or keepers.
    * @returns The values by key. Disposing of the result erases them.
    * @throws The errors of `readSecret`.
    */
@@ -365,7 +407,8 @@ export class LetterlockClient implements Disposable {
    */
   async readPublishedSecret(name: BindingSecretName, options?: CallOptions): Promise<bindingSecrets.ReadBindingSecret> {
     const { namespace, binding, secret } = name;
-    return bindingSecrets.readBindingSecret(this.#secrets, { namespace, binding, secret }, new Deadline(options), true);
+    const published = { namespace, binding, secret, keyHeldBy: 'Service' } as const;
+    return bindingSecrets.readBindingSecret(this.#secrets, published, new Deadline(options));
   }
 
   /**

@@ -108,6 +108,16 @@ export type {
   WriteBindingSecretOptions,
   WrittenBindingSecret,
 } from './bindings/binding-secrets.ts';
+export type {
+  ChangeBindingSecretOptions,
+  ChangedBindingSecret,
+  ChangedKeys,
+  CopyBindingSecretOptions,
+  ExportBindingSecretOptions,
+  ExportedBindingSecret,
+  RollbackBindingSecretOptions,
+  UpdateBindingSecretOptions,
+} from './bindings/change-options.ts';
 export {
   encodeBindingSecret,
   opensOnce,

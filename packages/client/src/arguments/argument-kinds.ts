@@ -169,6 +169,10 @@ export const secretName = formatted(
   'bad_encoding',
   (value) => protocol.isSecretPath(value) && !value.includes('/'),
 );
+export const secretKeys = arrayOf(
+  'an array of key names',
+  formatted('a key name (letters, digits, -, _ and .)', 'bad_request', passes(protocol.secretKey)),
+);
 export const why = textUpTo(limits.whyBytes);
 export const displayName = textUpTo(limits.nameBytes);
 /** Accepts a file name or a media type. */

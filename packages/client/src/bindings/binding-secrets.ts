@@ -3,7 +3,13 @@
  * @module
  */
 import { decodeSecretMap, secretMapType, type Keyset, type SecretBytes } from '@letterlock/crypto';
-import { formatBindingPath, isProblemError, type DeliveryPlan, type EnvelopeHeader } from '@letterlock/protocol';
+import {
+  formatBindingPath,
+  isProblemError,
+  type DeliveryPlan,
+  type EnvelopeHeader,
+  type KeyHolder,
+} from '@letterlock/protocol';
 import type { Content } from '../arguments/content-bytes.ts';
 import type { CallOptions, Deadline } from '../transport/deadline.ts';
 import { IntegrityError } from '../errors.ts';
@@ -72,7 +78,13 @@ export interface WrittenBindingSecret extends Pick<KeyHolders, 'isKeeperRunning'
   readonly receipt: Receipt;
 }
 
-export interface ReadBindingSecretOptions extends ReadSecretOptions, BindingSecretName {}
+export interface ReadBindingSecretOptions extends ReadSecretOptions, BindingSecretName {
+  /**
+   * The binding's `keyHeldBy`, as the SecretBinding states it. A recipient of a binding with `Service` must set this
+   * option, because the client otherwise refuses a secret that the service can decrypt.
+   */
+  readonly keyHeldBy?: KeyHolder | undefined;
+}
 
 /** One decrypted version of a binding's secret. Disposing of this object erases the values. */
 export interface ReadBindingSecret extends Omit<ReadSecret, 'content' | 'name' | 'type'> {
@@ -116,12 +128,11 @@ export async function writeBindingSecret(
 
 export async function readBindingSecret(
   secrets: SecretCalls,
-  { namespace, binding, secret, ver, isWriterAllowed }: ReadBindingSecretOptions,
+  { namespace, binding, secret, ver, isWriterAllowed, keyHeldBy }: ReadBindingSecretOptions,
   deadline: Deadline,
-  isPublisher = false,
 ): Promise<ReadBindingSecret> {
   const path = formatBindingPath(namespace, binding, secret);
-  using read = await secrets.read(path, { ver, isWriterAllowed }, deadline, isPublisher);
+  using read = await secrets.read(path, { ver, isWriterAllowed }, deadline, keyHeldBy === 'Service');
   const values = decodeValues(read);
   const { header, delivery, writer } = read;
   const erase = (): void => {

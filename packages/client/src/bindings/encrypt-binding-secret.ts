@@ -4,12 +4,10 @@
  */
 import {
   attachPlan,
-  encodeContent,
-  encodeSecretMap,
+  encodeMapContent,
   isSecretMapKey,
-  SecretBytes,
+  type SecretBytes,
   encryptEnvelope,
-  secretMapType,
   signDeliveryPlan,
 } from '@letterlock/crypto';
 import { formatBindingPath, lifetimes, limits, ProblemError, type DeliveryPlan } from '@letterlock/protocol';
@@ -79,8 +77,7 @@ export function encodeBindingSecret(
   const borrowed = new Map<string, ReturnType<typeof borrowBytes>>();
   try {
     for (const [key, value] of values) borrowed.set(key, borrowBytes(value));
-    using map = encodeSecretMap(new Map(Array.from(borrowed, ([key, { bytes }]) => [key, bytes])));
-    return SecretBytes.take(encodeContent({ type: secretMapType }, map.expose()));
+    return encodeMapContent(new Map(Array.from(borrowed, ([key, { bytes }]) => [key, bytes])));
   } finally {
     for (const each of borrowed.values()) each[Symbol.dispose]();
   }

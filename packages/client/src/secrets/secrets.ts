@@ -179,14 +179,19 @@ export class SecretCalls {
     return found;
   }
 
-  async read(path: string, options: ReadSecretOptions, deadline: Deadline, isPublisher = false): Promise<ReadSecret> {
+  async read(
+    path: string,
+    options: ReadSecretOptions,
+    deadline: Deadline,
+    acceptsServiceKey = false,
+  ): Promise<ReadSecret> {
     this.#session.requireIdentity();
     const { ver } = options;
     const isWriterAllowed = requireSynchronous('isWriterAllowed', options.isWriterAllowed);
     const accept = this.#createVersionCheck(path, ver);
     const body = { path, ver };
     const response = await requestDelivery(this.#session, { route: 'readSecret', body }, deadline);
-    const expected = { path, sentBodyHashes: [], isWriterAllowed, isPublisher };
+    const expected = { path, sentBodyHashes: [], isWriterAllowed, acceptsServiceKey };
     const opened = await openDeliveredContent(this.#session, response, expected, accept);
     return { ...opened, ver: opened.header.ver };
   }

@@ -29,10 +29,13 @@ import type { ClientOptions } from '../client-options.ts';
 import { LetterlockClient } from '../client.ts';
 import { createIdentity, type Identity } from '../identities/identity.ts';
 
+type KubernetesServices = NonNullable<
+  Parameters<NonNullable<ReturnType<typeof createFakeWorkloads>['ports']['unsealed']>>[0]
+>;
+
 export const keptBinding = { namespace: 'shop', binding: 'orders-db' } as const;
 const { namespace, binding } = keptBinding;
 const { trustDomain } = injectionSettings;
-const { serviceAccount } = reviewedPod;
 const evidence = { t: 'binding', ns: namespace, name: binding } as const;
 const nowSeconds = (): number => Math.floor(Date.now() / 1000);
 const secretKey = 'password';
@@ -46,6 +49,8 @@ export interface KeptPod extends Disposable {
   readonly offered: (count: number) => Promise<void>;
   /** Reads a secret's value. Rejects with 'not_found' until a keeper has passed the secret's file key to this pod. */
   readonly read: (secret: string, ver?: number) => Promise<string>;
+  /** Reads the latest version of a secret of any binding, and returns all of its values. */
+  readonly readAll: (binding: string, secret: string) => Promise<Record<string, string>>;
   /** Waits for a one-time secret that was written to this pod, and returns its value. */
   readonly open: () => Promise<string>;
   /** Returns the signed delivery plan that arrived with the last one-time secret, if that secret had a plan. */
@@ -60,6 +65,7 @@ export class KeptBinding implements AsyncDisposable {
   readonly #grpcPort: number;
   readonly #cleanups: (() => void)[] = [];
   server!: RunningServer;
+  services!: KubernetesServices;
 
   private constructor(keepers: readonly Identity[], grpcPort: number, unsealed: () => void) {
     this.#keepers = keepers;
@@ -68,7 +74,11 @@ export class KeptBinding implements AsyncDisposable {
       checkSourceAddress: false,
       serviceHosts: ['localhost'],
       forms: () => ({ settings: [injectionSettings], imageDigests: [agentImageDigest] }),
-      unsealed: (services) => services !== undefined && unsealed(),
+      unsealed: (services) => {
+        if (services === undefined) return;
+        this.services = services;
+        unsealed();
+      },
     });
   }
 
@@ -85,7 +95,7 @@ export class KeptBinding implements AsyncDisposable {
         namespace,
         name: binding,
         keyHeldBy: 'Pod',
-        serviceAccountNames: [serviceAccount],
+        serviceAccountNames: [reviewedPod.serviceAccount],
         holders: keepers.map(({ id }, index) => ({ name: `keeper-${index}`, thumbprint: id })),
         secrets: secrets.map((name) => ({ name, opens: 'Unlimited' })),
         writers: { serviceAccounts: [], identities: [{ thumbprint: world.writer.id, secrets: ['*'] }] },
@@ -128,11 +138,14 @@ export class KeptBinding implements AsyncDisposable {
   }
 
   /** Adds a pod that the binding selects. Its agent enrols and then watches for secrets. */
-  async addPod(name: string): Promise<KeptPod> {
+  async addPod(name: string, serviceAccount = reviewedPod.serviceAccount): Promise<KeptPod> {
     const [uid, token, identity] = [randomUUID(), `the token of ${name}`, createIdentity()];
-    const facts = { ...reviewedPod, podName: name, podUid: uid };
+    const facts = { ...reviewedPod, serviceAccount, podName: name, podUid: uid };
     this.fake.witness.tokens.set(token, { facts, audience: `letterlock-enrol:${trustDomain}` });
-    this.fake.witness.pods.set(`${namespace}/${name}`, buildLivePod({ metadata: { name, uid } }));
+    this.fake.witness.pods.set(
+      `${namespace}/${name}`,
+      buildLivePod({ metadata: { name, uid }, spec: { serviceAccountName: serviceAccount } }),
+    );
     const { chain, bundle, sik } = await this.client(identity).enrol(token);
     const instanceKey = importVerifyingKey(sik);
     const { certs, seq } = verifyBundle(bundle, instanceKey, { nowSeconds: nowSeconds(), minSeq: 1 });
@@ -173,6 +186,11 @@ export class KeptBinding implements AsyncDisposable {
         const options = { rpc, trust, identity, selector, namespace, signal: stop.signal };
         const { values } = await readSecret({ binding, secret, version }, options);
         return Buffer.from(values.get(secretKey)!.expose()).toString();
+      },
+      readAll: async (from, secret) => {
+        const options = { rpc, trust, identity, selector, namespace, signal: stop.signal };
+        const { values } = await readSecret({ binding: from, secret, version: 1 }, options);
+        return Object.fromEntries([...values].map(([key, value]) => [key, Buffer.from(value.expose()).toString()]));
       },
       open: async () => {
         while (wraps.size === 0) await once(events, 'event', { signal: stop.signal });

@@ -17,6 +17,8 @@ export const auditActs = [
   'wrap.expire',
   'wrap.purge',
   'secret.write',
+  /** The service decrypted a version to build another. The reason is `update`, `rollback`, `copy` or `export`. */
+  'secret.prepare',
   'secret.read',
   'secret.list',
   'secret.versions',

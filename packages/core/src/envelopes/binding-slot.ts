@@ -35,6 +35,11 @@ export interface BindingSlotKeys {
    */
   findRefusal(binding: string, keyId: string): Promise<string | undefined>;
   /**
+   * Returns the binding's newest public key, which writers may encrypt to.
+   * @throws 'not_found' if the binding has no key, 'unavailable'
+   */
+  findWritersKey(binding: string): Promise<SealingKey>;
+  /**
    * Returns a private key of a binding by its id.
    * @param binding - The binding, as `<namespace>/<name>`.
    * @param number - The key's generation number, if known. Passing it avoids a search among thousands of keys.

@@ -18,6 +18,7 @@ export interface StoredEnvelope {
 }
 
 const begin = '{"hdr":"';
+const beforePayload = ',"payload":"';
 const beforeSlot = ',"slots":["';
 const end = '"],"v":1}';
 
@@ -34,6 +35,12 @@ export function readStoredEnvelope(envelope: Uint8Array): StoredEnvelope {
   if (!text.startsWith(begin) || at === -1 || !text.endsWith(end) || slots.some((slot) => slot.includes('"')))
     throw createIntegrityError();
   return { members: text.slice(1, at), hdr: text.slice(begin.length, text.indexOf('"', begin.length)), slots };
+}
+
+/** Returns the encrypted content of a stored envelope. A compact JWE needs no escapes in JSON. */
+export function readStoredPayload({ members }: StoredEnvelope): string {
+  const start = members.indexOf(beforePayload) + beforePayload.length;
+  return members.slice(start, members.indexOf('"', start));
 }
 
 export function writeStoredEnvelope({ members, slots }: Pick<StoredEnvelope, 'members' | 'slots'>): Uint8Array {

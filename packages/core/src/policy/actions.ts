@@ -36,7 +36,7 @@ export type Action =
   | { readonly act: 'wrap.store'; readonly id: string; readonly path: string; readonly writer: string }
   | { readonly act: 'wrap.open' | 'wrap.acknowledge' | 'wrap.revoke' | 'wrap.status'; readonly id: string }
   | { readonly act: 'secret.write'; readonly id: string; readonly path: string; readonly writer: string }
-  | { readonly act: 'secret.read' | 'secret.versions' | 'secret.destroy'; readonly path: string }
+  | { readonly act: 'secret.read' | 'secret.versions' | 'secret.destroy' | 'secret.prepare'; readonly path: string }
   /** A keeper passes decryption keys to a pod. `path` is the binding's path, `k8s/<namespace>/<binding>`. */
   | { readonly act: 'key.pass'; readonly path: string }
   /** Without a path, the top level is listed. */
@@ -148,6 +148,10 @@ const versionsNotGranted: Rule<'secret.versions'> = (caller, { path }, world) =>
  */
 const notKeeper: Rule<'key.pass'> = (caller, { path }, world) => findBindingRefusal('pass', caller, path, world);
 
+/** Refuses a caller that may not write the secret of a binding at this path. */
+const notBindingWriter: Rule<'secret.prepare'> = (caller, { path }, world) =>
+  findBindingRefusal('write', caller, path, world);
+
 const keyIsAnother: Rule<'identity.register' | `workload.${'enrol' | 'renew' | 'restart' | 'token'}`> = (
   caller,
   action,
@@ -227,6 +231,7 @@ export const actions: { readonly [N in ActionName]: ActionRow<N> } = {
     isStoring: true,
     verb: 'write',
   },
+  'secret.prepare': { basis: 'party', rules: [adminStores, notBindingWriter], object: secret, isStoring: false },
   // Respond with `not_found`, so that a forbidden secret looks like a missing secret. The code that reads the secret's
   // record also checks that the secret is encrypted to the caller.
   'secret.read': { ...bySecret, rules: [adminReads, notGranted('read', 'not_found')], verb: 'read' },

@@ -6,7 +6,7 @@
  */
 import { readBindingPath, formatWorkloadSelector, type BindingPath } from '@letterlock/protocol';
 import type { Caller } from '../proof/proven.ts';
-import { findIdentityWriter, isHolder, type LiveBinding, type LiveBindings } from './live-binding.ts';
+import { findIdentityWriter, isHolder, isRecipient, type LiveBinding, type LiveBindings } from './live-binding.ts';
 import { isPublished, isPublisher } from './publisher-rules.ts';
 import type { Refusal, PolicyContext } from './world.ts';
 
@@ -41,11 +41,12 @@ function findViolation(access: BindingAccess, attempt: Attempt): string | undefi
 
 /**
  * Checks whether the caller may read the binding's secrets. A caller that is not a pod must be one of the binding's
- * keepers or readers. A pod must authenticate with its agent's certificate, and the binding must select the pod. The
+ * keepers or recipients. A pod must authenticate with its agent's certificate, and the binding must select the pod. The
  * ServiceAccount is the security boundary; the pod selector only narrows the selection.
  */
 function isReader({ caller: { id, workload }, binding }: Attempt): boolean {
-  return workload === undefined ? isHolder(binding, id) : workload.by === 'svid' && isSelected(binding, workload);
+  if (workload === undefined) return isHolder(binding, id) || isRecipient(binding, id);
+  return workload.by === 'svid' && isSelected(binding, workload);
 }
 
 function findWriterViolation({ caller, binding, parsedPath, nowSeconds }: Attempt): string | undefined {
@@ -90,6 +91,15 @@ export function findBindingRefusal(
 }
 
 /**
+ * Returns a live binding, or undefined if it does not exist or the cached bindings may be outdated.
+ * @param bindingName - The binding's `<namespace>/<name>`.
+ */
+export function findCurrentBinding(bindingName: string, bindings: LiveBindings | undefined): LiveBinding | undefined {
+  const [namespace = '', name = ''] = bindingName.split('/');
+  return bindings?.isCurrent() === true ? bindings.findBinding(namespace, name) : undefined;
+}
+
+/**
  * Returns the name under which a binding's envelopes list the calling pod as a recipient, which is the SPIFFE id of the
  * pod's ServiceAccount. Returns undefined if the binding does not select the pod.
  * @param bindingName - The `<namespace>/<name>` from the envelope's header.
@@ -100,8 +110,7 @@ export function findRecipientName(
   bindings: LiveBindings | undefined,
 ): string | undefined {
   const { workload } = caller;
-  const [namespace = '', name = ''] = bindingName.split('/');
-  const binding = bindings?.isCurrent() === true ? bindings.findBinding(namespace, name) : undefined;
+  const binding = findCurrentBinding(bindingName, bindings);
   if (workload?.by !== 'svid' || binding === undefined) return undefined;
   return isSelected(binding, workload) ? formatWorkloadSelector(workload) : undefined;
 }
@@ -115,7 +124,7 @@ export function listKeyHolders(bindingName: string, bindings: LiveBindings | und
   const [namespace = '', name = ''] = bindingName.split('/');
   const binding = bindings?.findBinding(namespace, name);
   if (binding === undefined || binding.keyHeldBy === 'Service') return undefined;
-  return (binding.holders ?? []).map(({ thumbprint }) => thumbprint);
+  return [...(binding.holders ?? []), ...(binding.recipients ?? [])].map(({ thumbprint }) => thumbprint);
 }
 
 function isSelected(binding: LiveBinding, workload: NonNullable<Caller['workload']>): boolean {

@@ -12,7 +12,7 @@ import {
 } from '@letterlock/protocol';
 import type { Caller, Proven } from '../proof/proven.ts';
 import { actions, type ActionName, type ActionOf, type ActionRow, type OperationActionName } from './actions.ts';
-import { findBindingRefusal, listKeyHolders, findRecipientName } from './binding-rules.ts';
+import { findBindingRefusal, findCurrentBinding, listKeyHolders, findRecipientName } from './binding-rules.ts';
 import { findGrant, mayList } from './grants.ts';
 import { findOnceLifetime } from './live-binding.ts';
 import type { Permitted } from './permitted.ts';
@@ -52,6 +52,7 @@ export function decide<N extends ActionName>(
     action,
     allows,
     mayList: mayListPath,
+    findBinding: (binding: string) => findCurrentBinding(binding, world.bindings),
     findRecipientName: receivesAs,
     listKeyHolders: (binding: string) => listKeyHolders(binding, world.bindings),
     findOnceLifetime: waitLimit,

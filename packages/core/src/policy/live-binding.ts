@@ -175,3 +175,8 @@ export function findIdentityWriter(binding: LiveBinding, id: string, nowSeconds:
 export function isHolder({ holders = [] }: Pick<LiveBinding, 'holders'>, id: string): boolean {
   return holders.some(({ thumbprint }) => thumbprint === id);
 }
+
+/** Checks whether a binding with `keyHeldBy: Service` or `Pod` lists an identity under `recipients`. */
+export function isRecipient({ recipients = [] }: Pick<LiveBinding, 'recipients'>, id: string): boolean {
+  return recipients.some(({ thumbprint }) => thumbprint === id);
+}

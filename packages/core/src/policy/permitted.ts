@@ -5,6 +5,7 @@
 import type { Verb } from '@letterlock/protocol';
 import type { Caller } from '../proof/proven.ts';
 import type { ActionName, ActionOf } from './actions.ts';
+import type { LiveBinding } from './live-binding.ts';
 
 declare const permittedMark: unique symbol;
 /** An action that an authenticated caller is permitted to perform. */
@@ -18,6 +19,8 @@ export interface Permitted<N extends ActionName> {
   readonly allows: (verb: Verb, path: string) => boolean;
   /** Checks whether a listing may show a path, because the caller may list, read or write at or below that path. */
   readonly mayList: (path: string) => boolean;
+  /** Returns the live binding with this `<namespace>/<name>`, or undefined if there is none. */
+  readonly findBinding: (binding: string) => LiveBinding | undefined;
   /**
    * Returns the name under which a binding's envelopes list the calling pod as a recipient, which is the SPIFFE id of
    * the pod's ServiceAccount. Returns undefined if the binding does not select the pod.

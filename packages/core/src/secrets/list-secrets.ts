@@ -64,8 +64,15 @@ export async function listVersions(
   const nowSeconds = clock.nowSeconds();
   const items = entries.map((entry) => {
     const record = versions.open(barrier, entry);
-    const { ver, writer: wrt, exp } = record;
-    return { ...getVersionState(record, nowSeconds), ver, wrt, ...(exp === undefined ? {} : { exp }) };
+    const { ver, writer: wrt, exp, by, sourceEnvelope } = record;
+    return {
+      ...getVersionState(record, nowSeconds),
+      ver,
+      wrt,
+      ...(exp === undefined ? {} : { exp }),
+      ...(by === undefined ? {} : { by }),
+      ...(sourceEnvelope === undefined ? {} : { via: 'envelope' }),
+    };
   });
   const last = items.at(-1);
   return { items, ...(hasMore && last !== undefined ? { next: last.ver } : {}) };

@@ -19,13 +19,15 @@ export function encryptAsService(
     readonly exp?: number | undefined;
     readonly content: SecretBytes;
     readonly to: SealingKey;
+    readonly fileKey?: SecretBytes;
   },
 ): ReturnType<typeof encryptEnvelope> {
-  const { path, ver, iat, exp, rcp, content, to } = options;
+  const { path, ver, iat, exp, rcp, content, to, fileKey } = options;
   return encryptEnvelope({
     header: { kind: 'kv', mode: 'svc', path, ver, iat, exp, rcp, bnd: findBindingOfPath(path) },
     content,
     recipients: [to],
     writer: instanceKey,
+    fileKey,
   });
 }

@@ -55,10 +55,10 @@ export interface ExpectedDelivery {
    */
   readonly selector?: string;
   /**
-   * Whether the reader is the publisher. No writer names the publisher as a recipient, so it accepts the decryption key
-   * from the service for any secret that is encrypted to a binding's key.
+   * Whether the reader accepts the decryption key from the service for any secret that is encrypted to a binding's key.
+   * The publisher and a binding's recipients need this, because writers do not name them.
    */
-  readonly isPublisher?: boolean;
+  readonly acceptsServiceKey?: boolean;
   /**
    * The IDs of the keepers that a pod trusts. If this is set, the pod accepts a versioned secret only if one of these
    * keepers passed the secret's decryption key. By default, the pod accepts any keeper that the writer encrypted to.
@@ -217,9 +217,9 @@ function isRequestedItem(header: EnvelopeHeader, expected: ExpectedDelivery): bo
  */
 function findKeyOrigin(
   header: EnvelopeHeader,
-  { readerId, selector, keepers, isPublisher }: ExpectedDelivery,
+  { readerId, selector, keepers, acceptsServiceKey }: ExpectedDelivery,
 ): { readonly content: SlotContent; readonly index?: number } {
-  if (isPublisher === true && header.mode === 'svc') return { content: 'fk' };
+  if (acceptsServiceKey === true && header.mode === 'svc') return { content: 'fk' };
   const index = findSlotIndex(header, readerId);
   const isPassedOn = header.mode === 'e2e' && header.bnd !== undefined && selector !== undefined;
   // A pod that lists trusted keepers must get every versioned secret through one of those keepers. The keeper checks

@@ -22,6 +22,7 @@ import {
   type JweHeader,
   type JweTyp,
   type ParsedJws,
+  type UnsignedEnvelope,
 } from '@letterlock/protocol';
 import { hash43, randomIdentifier } from '../primitives/bytes.ts';
 import { isEphemeralKey } from '../keys/key-forms.ts';
@@ -49,6 +50,15 @@ export interface EnvelopeHeaderInput {
   readonly bnd?: string | undefined;
 }
 
+/** The content of a new envelope, and the keys that it is encrypted to. */
+export interface EnvelopeInput {
+  readonly header: EnvelopeHeaderInput;
+  readonly content: SecretBytes | Uint8Array;
+  readonly recipients: readonly SealingKey[];
+  /** A new random key of 32 bytes for the content, if the caller needs that key too. By default one is generated. */
+  readonly fileKey?: SecretBytes | undefined;
+}
+
 /**
  * An envelope that has passed the format and size checks. `eh` is the hash of its header, `ph` is the hash of its
  * payload, and `sh` holds the hashes of its key slots. All are SHA-256 hashes in base64url.
@@ -71,20 +81,25 @@ export interface ReadEnvelope {
  * @throws TypeError if `recipients` does not match `rcp`, 'too_large' above 512 KiB, and 'bad_encoding' or
  * 'bad_envelope' for an invalid header.
  */
-export function encryptEnvelope(options: {
-  readonly header: EnvelopeHeaderInput;
-  readonly content: SecretBytes | Uint8Array;
-  readonly recipients: readonly SealingKey[];
-  readonly writer: SigningKey;
-}): Promise<{ readonly envelope: Envelope; readonly header: EnvelopeHeader; readonly eh: string }> {
+export function encryptEnvelope(
+  options: EnvelopeInput & { readonly writer: SigningKey },
+): Promise<{ readonly envelope: Envelope; readonly header: EnvelopeHeader; readonly eh: string }> {
   return new Promise((resolve) => {
-    resolve(encryptEnvelopeSync(options));
+    const { writer } = options;
+    const { unsigned, header, eh } = encryptUnsignedEnvelope({ ...options, writerId: writer.thumbprint });
+    resolve({ envelope: signWithHeaderHash(unsigned, eh, writer), header, eh });
   });
 }
 
-function encryptEnvelopeSync(
-  options: Parameters<typeof encryptEnvelope>[0],
-): Awaited<ReturnType<typeof encryptEnvelope>> {
+/**
+ * Encrypts content into an envelope that the identity `writerId` must still sign with `signEnvelope`.
+ * @throws The errors of `encryptEnvelope`.
+ */
+export function encryptUnsignedEnvelope(options: EnvelopeInput & { readonly writerId: string }): {
+  readonly unsigned: UnsignedEnvelope;
+  readonly header: EnvelopeHeader;
+  readonly eh: string;
+} {
   const content = options.content instanceof SecretBytes ? options.content.expose() : options.content;
   if (content.length > limits.contentBytes) {
     throw new ProblemError('too_large', {
@@ -92,10 +107,10 @@ function encryptEnvelopeSync(
       detail: `Content is longer than ${limits.contentBytes} bytes`,
     });
   }
-  using fileKey = SecretBytes.random(fileKeyBytes);
+  using fileKey = options.fileKey ? SecretBytes.copy(options.fileKey.expose()) : SecretBytes.random(fileKeyBytes);
   const id = options.header.id ?? randomIdentifier();
   const kc = fileKeyCommitment(fileKey, id);
-  const draft = { ...options.header, id, kc, enc: 'inline', v: 1, wrt: options.writer.thumbprint };
+  const draft = { ...options.header, id, kc, enc: 'inline', v: 1, wrt: options.writerId };
   const headerBytes = canonicalBytes(draft);
   const header = readClaims(envelopeHeader, headerBytes);
   if (options.recipients.length !== expectedSlots(header)) {
@@ -108,9 +123,17 @@ function encryptEnvelopeSync(
   const slots = options.recipients.map((to) =>
     encryptJweSync({ typ: typ.slot, to, header: { eh }, plaintext: fileKey.expose() }),
   );
+  return { unsigned: { hdr: encodeBase64url(headerBytes), payload, slots }, header, eh };
+}
+
+/** Signs an envelope as its writer. The caller must have checked the header if another party built the envelope. */
+export function signEnvelope(unsigned: UnsignedEnvelope, writer: SigningKey): Envelope {
+  return signWithHeaderHash(unsigned, hash43(decodeBase64url(unsigned.hdr)), writer);
+}
+
+function signWithHeaderHash({ hdr, payload, slots }: UnsignedEnvelope, eh: string, writer: SigningKey): Envelope {
   const claims = { eh, ph: hash43(payload), sh: slots.map((slot) => hash43(slot)) };
-  const sig = signJws({ typ: typ.envelope, key: options.writer, claims });
-  return { envelope: { hdr: encodeBase64url(headerBytes), payload, sig, slots, v: 1 }, header, eh };
+  return { hdr, payload, sig: signJws({ typ: typ.envelope, key: writer, claims }), slots, v: 1 };
 }
 
 /**

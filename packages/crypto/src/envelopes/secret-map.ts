@@ -5,7 +5,7 @@
  * @module
  */
 import { encodeUtf8, limits, ProblemError } from '@letterlock/protocol';
-import { encodeContent } from './content.ts';
+import { decodeContent, encodeContent } from './content.ts';
 import { SecretBytes } from '../primitives/secret-bytes.ts';
 
 /** The media type of a secret that consists of keys and values, encoded as JSON. */
@@ -95,6 +95,25 @@ export function decodeSecretMap(bytes: Uint8Array): ReadonlyMap<string, SecretBy
     for (const value of result.values()) value[Symbol.dispose]();
     throw error;
   }
+}
+
+/**
+ * Encodes a secret's keys and values as the whole content of an envelope, including the line of metadata.
+ * @throws The errors of `encodeSecretMap`.
+ */
+export function encodeMapContent(entries: ReadonlyMap<string, SecretBytes | Uint8Array>): SecretBytes {
+  using map = encodeSecretMap(entries);
+  return SecretBytes.take(encodeContent({ type: secretMapType }, map.expose()));
+}
+
+/**
+ * Decodes the content that `encodeMapContent` produces. The caller must dispose of the values.
+ * @throws 'bad_encoding'
+ */
+export function decodeMapContent(whole: SecretBytes): ReadonlyMap<string, SecretBytes> {
+  const { type, content } = decodeContent(whole.expose());
+  if (type !== secretMapType) throw createEncodingError();
+  return decodeSecretMap(content);
 }
 
 /**

@@ -51,12 +51,18 @@ const claimId = withDescription(
   identifier,
 );
 
+const slots = array(withDescription('letterlock-slot+jwe', jwe(4096)), limits.slotsPerEnvelope, 1);
+
+/** An encrypted secret that its writer has not signed yet. */
+export const unsignedEnvelope = object({ hdr: envelopeHeader, payload, slots });
+export type UnsignedEnvelope = ReturnType<typeof unsignedEnvelope>;
+
 /** An encrypted secret (an envelope), which has the same form in requests and in the store. */
 export const envelope = object({
   hdr: envelopeHeader,
   payload,
   sig: writerSignature,
-  slots: array(withDescription('letterlock-slot+jwe', jwe(4096)), limits.slotsPerEnvelope, 1),
+  slots,
   v: integer(1, 1),
 });
 export type Envelope = ReturnType<typeof envelope>;
@@ -273,9 +279,11 @@ export const secretVersionsResponse = openObject({
   items: array(
     openObject({
       at: seconds,
+      by: optional(withDescription('The writer as sa:<namespace>/<name>, if it is a pod', text(320, 'sa:ci/deployer'))),
       exp: optional(seconds),
       st: oneOf('STORED', 'EXPIRED', 'DESTROYED'),
       ver: integer(1),
+      via: optional(withDescription('envelope, if the version came from a SecretEnvelope', text(32, 'envelope'))),
       wrt: withDescription('Id of the identity that wrote this version', hash),
     }),
     limits.itemsPerPage,

@@ -5,6 +5,7 @@
  */
 import * as bindings from './binding-bodies.ts';
 import * as bodies from './bodies.ts';
+import { prepareVersionRequest, prepareVersionResponse } from './prepare-bodies.ts';
 import type { ProblemCode } from './problems.ts';
 import type { Reader } from '../encoding/shape.ts';
 
@@ -216,6 +217,15 @@ export const routes = {
     response: bodies.receiptResponse,
     success: [200, 201],
     problems: storeProblems,
+  },
+  prepareVersion: {
+    ...proven,
+    path: '/v1/secrets/prepare',
+    summary:
+      "Build an unsigned version of a SecretBinding's secret from a stored version, to change single keys, roll back, copy or export it. Requires permission to write the secret",
+    request: prepareVersionRequest,
+    response: prepareVersionResponse,
+    problems: ['bad_envelope', 'unknown_recipient', 'denied', 'not_found', 'gone'],
   },
   readSecret: {
     ...post,

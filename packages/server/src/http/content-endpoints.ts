@@ -109,6 +109,10 @@ export const contentEndpoints = {
     action: ({ header: { id, path, wrt: writer } }) => ({ act: 'secret.write', id, path, writer }),
     run: writeSecret,
   }),
+  prepareVersion: defineEndpoint(routes.prepareVersion, {
+    action: ({ path }) => ({ act: 'secret.prepare', path }),
+    run: async ({ secrets }, permission, request) => ok(await secrets.prepare(permission, request)),
+  }),
   readSecret: defineEndpoint(routes.readSecret, {
     action: createReadAction,
     run: readSecret,

@@ -10,6 +10,7 @@ import {
   getSealingKey,
   signBindingKey,
   type OpeningKey,
+  type SealingKey,
   type SigningKey,
 } from '@letterlock/crypto';
 import { lifetimes, ProblemError, type OnceSecret, type PublicJwk } from '@letterlock/protocol';
@@ -163,6 +164,12 @@ export class BindingKeys implements BindingSlotKeys {
     return listAcceptedGenerations(generations, clock.nowSeconds()).includes(found)
       ? undefined
       : 'binding_key_not_current';
+  }
+
+  async findWritersKey(binding: string): Promise<SealingKey> {
+    const [newest] = await this.#newest.read(binding);
+    if (newest === undefined) throw new ProblemError('not_found', { reason: 'binding_key_absent' });
+    return getSealingKey(newest.open());
   }
 
   async findOpeningKey(binding: string, keyId: string, number?: number): Promise<OpeningKey | undefined> {
