@@ -4,7 +4,6 @@
  * @module
  */
 import { envelope, type Envelope } from '../api/bodies.ts';
-import type { JcsObject } from '../encoding/jcs.ts';
 import { encodeUtf8 } from '../encoding/jcs.ts';
 
 /** The `spec` of a SecretEnvelope. Only `header`, `payload` and `slots` are covered by the signature. */
@@ -33,7 +32,7 @@ export function toSecretEnvelopeMembers({ hdr, payload, slots, sig }: Envelope):
  * @throws 'bad_encoding' if a member is missing or malformed.
  */
 export function readSecretEnvelopeMembers({ header, payload, slots, signature }: EnvelopeMembers): Envelope {
-  return envelope({ hdr: header, payload, sig: signature, slots, v: 1 } as unknown as JcsObject, '');
+  return envelope({ hdr: header, payload, sig: signature, slots, v: 1 }, '');
 }
 
 /** Returns the size of a SecretEnvelope's `spec` as JSON, which must not exceed `limits.secretEnvelopeBytes`. */
