@@ -254,6 +254,40 @@ describe("writing a binding's secret", () => {
   });
 });
 
+describe('a recipient of a binding', () => {
+  const recipients = [{ name: 'me', thumbprint: id }];
+
+  test.each(['Service', 'Pod'] as const)('may read but not write or pass keys, with keyHeldBy: %s', (keyHeldBy) => {
+    const change = { keyHeldBy, recipients };
+    expect(decideReason(read, {}, change)).toBe('permitted');
+    expect(decideReason(write, {}, change)).toBe('denied writer_not_listed');
+    expect(decideReason({ act: 'key.pass', path: 'k8s/shop/orders-db' }, {}, change)).toBe('denied keeper_not_listed');
+  });
+
+  test('gives no access to other identities, or to a pod that has the same key', () => {
+    const others = [{ name: 'other', thumbprint: 'x' }];
+    expect(decideReason(read, {}, { recipients: others })).toBe('not_found binding_selects_not');
+    expect(decideReason(read, writer, { recipients })).toBe('not_found binding_selects_not');
+  });
+});
+
+describe('building a version from a stored one', () => {
+  const prepare = { act: 'secret.prepare', path } as const;
+  const listed = { writers: { serviceAccounts: [], identities: [{ thumbprint: id, secrets: ['db'] }] } };
+
+  test('is permitted only to a writer of the secret', () => {
+    expect(decideReason(prepare, {}, listed)).toBe('permitted');
+    expect(decideReason(prepare, {}, { recipients: [{ name: 'me', thumbprint: id }] })).toBe(
+      'denied writer_not_listed',
+    );
+    expect(decideReason(prepare, { isAdmin: true }, listed)).toBe('denied admin_handles_no_content');
+  });
+
+  test('is refused for a path outside the bindings', () => {
+    expect(decideReason({ ...prepare, path: 'team-a/db' }, {}, listed)).toBe('denied binding_path');
+  });
+});
+
 describe('listing, versions and destroying', () => {
   const list = { act: 'secret.list', path: 'k8s/shop/orders-db' } as const;
   const versions = { act: 'secret.versions', path } as const;
