@@ -53,6 +53,8 @@ export const permissions: readonly Permission[] = [
     'events: create': 'reports on pods and bindings why a pod is waiting',
     'configmaps letterlock-trust: create, patch':
       'publishes the CA certificates that agents trust, with server-side apply',
+    'configmaps letterlock-retained: create, delete, list, patch, watch':
+      'lists the values that are retained from deleted bindings',
     'letterlock.dev/secretbindings: list, patch, watch':
       'watches bindings, and sets a finalizer that delays deletion until their secrets are purged',
     'letterlock.dev/secretrecipients: create, delete, list, patch, watch':
@@ -130,7 +132,8 @@ export const certificatePermissions: readonly Permission[] = [
 /** The permissions of the Job that runs after `helm uninstall`. They are deleted together with the Job. */
 export const cleanUpPermissions: readonly Permission[] = [
   ...parsePermissions('letterlock-clean-up', 'cluster', {
-    'configmaps letterlock-trust: delete, list': 'deletes the trust bundle from every namespace',
+    'configmaps letterlock-trust letterlock-retained: delete, list':
+      'deletes the trust bundle and the list of retained values from every namespace',
     'letterlock.dev/secretrecipients: delete, list': 'deletes the delivery records of pods',
     'letterlock.dev/secretbindings: list, patch':
       'removes finalizers, which would otherwise block the deletion of namespaces',

@@ -34,7 +34,7 @@ metadata:
 rules:
   - apiGroups: ['']
     resources: [configmaps]
-    resourceNames: [letterlock-trust]
+    resourceNames: [letterlock-trust, letterlock-retained]
     verbs: [delete, list]
   - apiGroups: [letterlock.dev]
     resources: [secretrecipients]

@@ -8,13 +8,14 @@ import { CommandCatalog, type CommandTable } from './command-catalog.ts';
 /** The summary of each group. A group is a first word that several commands share, such as `secret`. */
 const commandGroups: Readonly<Record<string, string>> = {
   secret: 'Write, read and share versioned secrets',
+  binding: 'Rename SecretBindings, and list the values of deleted ones',
   keeper: 'Deploy a keeper in a cluster',
   key: 'Create, import and show keys',
   identity: 'Register identities, and give them local names',
   grant: 'Manage permissions on paths (admins only)',
   trust: 'Pin the fingerprints of the services that you trust',
   audit: 'Verify and show the audit trail',
-  kubernetes: 'Inspect an installation in Kubernetes; the same as "kubectl letterlock"',
+  kubernetes: 'Inspect an installation in Kubernetes; "kubectl letterlock" runs these and all other commands',
   init: 'Initialise a service, or create an admin’s key and certificate',
   share: 'Check your share of the master key (admins only)',
   image: 'Inspect container images',
@@ -75,6 +76,10 @@ const commandTable: CommandTable = {
     'secret share': {
       summary: 'Add readers to a secret that you can read',
       load: async () => (await import('../commands/secrets/secret.ts')).secretShareCommand,
+    },
+    'binding retained': {
+      summary: 'List the values that are retained from deleted bindings',
+      load: async () => (await import('../commands/bindings/binding-retained.ts')).bindingRetainedCommand,
     },
     keep: {
       summary: 'Run a keeper, which passes the keys of SecretBindings to new pods',

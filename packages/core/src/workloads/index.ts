@@ -10,7 +10,12 @@ export { BindingKeys } from './binding-keys/binding-keys.ts';
 export { EnvelopeKeys } from './envelope-key/envelope-keys.ts';
 export { Keepers } from './keepers/keepers.ts';
 export type { KeyRequest } from '../envelopes/delivery-record.ts';
-export { RetainedBindings, type RetainedBinding } from './binding-keys/retained-bindings.ts';
+export {
+  RetainedBindings,
+  type RetainedBinding,
+  type RetainedValues,
+  type RetentionSweep,
+} from './binding-keys/retained-bindings.ts';
 export type { NamedPod, RestartEvent, RestartPorts } from './restarts/restart-turns.ts';
 export { TokenWriters } from './enrolment/token-writers.ts';
 export { WorkloadLedger } from './status/workload-ledger.ts';

@@ -9,6 +9,8 @@ import type {
   ObservedSecret,
   PublisherScope,
   RetainedBinding,
+  RetainedValues,
+  RetentionSweep,
   SelectingBinding,
   AcceptedAgentConfigs,
 } from '@letterlock/core';
@@ -36,7 +38,9 @@ export interface UnsealedSources {
    * Purges the secrets of deleted bindings whose retention period has expired.
    * @returns The `namespace/name` of each purged binding.
    */
-  readonly purgeRetained: (isThere: (namespace: string, name: string) => boolean) => Promise<readonly string[]>;
+  readonly purgeRetained: (sweep: Omit<RetentionSweep, 'purge'>) => Promise<readonly string[]>;
+  /** Lists the values that are retained from a namespace's deleted bindings. */
+  readonly listRetained: (namespace: string, exists: (name: string) => boolean) => Promise<readonly RetainedValues[]>;
   /**
    * Runs one step of the task that destroys the bindings' unused encryption keys.
    * @returns Whether more steps remain.

@@ -33,6 +33,7 @@ function start() {
   const facts = {
     isLeading: true,
     isSealed: false,
+    isRetaining: false,
     bundle: 'a.b.c',
     secret: undefined as { version: number; recipients?: readonly string[] } | undefined,
   };
@@ -52,6 +53,8 @@ function start() {
     purge: async ({ namespace, name }) => void purged.push(`${namespace}/${name}`),
     retain: async ({ name, retainSeconds }) => void reported.push(`retain ${name} ${retainSeconds}`),
     purgeRetained: async () => [],
+    listRetained: async (_, exists) =>
+      facts.isRetaining && !exists('db') ? [{ name: 'db', destroyAtSeconds: 1, secrets: [] }] : [],
     sweepKeys: async () => false,
     observeSecret: async () => facts.secret,
     pollPodRecords: async () => new Set(records.keys()),
@@ -66,6 +69,7 @@ function start() {
     api,
     log,
     trustDomain: 'prod.example',
+    namespace: 'platform',
     service: 'https://letterlock:8443',
     injection: injectionSettings,
     publisher: { namespace: 'letterlock-system', serviceAccount: 'publisher', namespaces: [] },
@@ -112,6 +116,29 @@ async function until(isMet: () => Promise<boolean> | boolean): Promise<void> {
 }
 
 describe('the controller', () => {
+  test("publishes the trust ConfigMap in the service's own namespace, which has no binding", async () => {
+    const { api, controller } = start();
+    controller.start();
+    controller.refresh();
+    const own = trust.replace('/shop/', '/platform/');
+    await until(async () => (await read(api, own)) !== undefined);
+    expect((await read(api, own))!['data']).toEqual({ 'bundle.jws': 'a.b.c' });
+  });
+
+  test('lists the values of a binding as soon as it is deleted, and stops when it is recreated', async () => {
+    const { api, controller, facts } = start();
+    const list = trust.replace('letterlock-trust', 'letterlock-retained');
+    await api.send({ method: 'POST', path: bindings, body: binding() });
+    controller.start();
+    await until(() => controller.hasBindings);
+    facts.isRetaining = true;
+    await api.send({ method: 'DELETE', path: `${bindings}/db` });
+    await until(async () => (await read(api, list)) !== undefined);
+    expect((await read(api, list))!['data']).toEqual({ 'retained.json': expect.stringContaining('"db"') });
+    await api.send({ method: 'POST', path: bindings, body: binding() });
+    await until(async () => (await read(api, list)) === undefined);
+  });
+
   test('writes the status of a binding and the trust ConfigMap, and records why a pod is waiting', async () => {
     const { api, controller } = start();
     await api.send({ method: 'POST', path: bindings, body: binding() });

@@ -23,13 +23,14 @@ import { createBindingView, hasAgent, type BindingView } from './live-bindings.t
 import { PodWaiters } from './pod-lifecycle/pod-waiters.ts';
 import { PodTracker } from './pod-lifecycle/pod-tracker.ts';
 import { createDeliveryPoll, createRecipientReconciler } from './secret-recipient/recipient-reconciler.ts';
+import { createRetainedPublisher, type RetainedPublisher } from './retained-config-map/retained-reconciler.ts';
 import { createTaskScheduler, type TaskScheduler } from './periodic-tasks.ts';
 import { createStuckPodReconciler, mayBeStuck } from './stuck-pod/stuck-pod-reconciler.ts';
 import { createTrustReconciler, listNamespacesNeedingTrust } from './trust-config-map/trust-reconciler.ts';
 import { WorkQueue } from '../kube/work-queue.ts';
 
 const tickMilliseconds = 100;
-type Kind = 'binding' | 'recipient' | 'trust' | 'left-out' | 'stuck';
+type Kind = 'binding' | 'recipient' | 'trust' | 'retained' | 'left-out' | 'stuck';
 
 export class Controller {
   readonly world: BindingView;
@@ -45,6 +46,7 @@ export class Controller {
   readonly #queue: WorkQueue;
   readonly #view: ControllerView;
   readonly #podTracker: PodTracker;
+  readonly #retained: RetainedPublisher;
   readonly #tasks: TaskScheduler;
   #timer: NodeJS.Timeout | undefined;
   #isRunning = false;
@@ -86,7 +88,9 @@ export class Controller {
       ...all('v1', 'namespaces'),
       transform: withoutManagedFields,
       changed: (namespace) => this.#namespaceChanged(namespace),
-      gone: ({ metadata }) => this.#queue.forget(`trust ${metadata.name}`),
+      gone: ({ metadata }) => {
+        for (const kind of ['trust', 'retained']) this.#queue.forget(`${kind} ${metadata.name}`);
+      },
     });
     const { objects: bindings } = this.#bindings;
     const { objects: pods } = this.#pods;
@@ -111,10 +115,12 @@ export class Controller {
       queueRecipient: (key) => this.#enqueue('recipient', key),
     };
     this.#view = view;
+    this.#retained = createRetainedPublisher(view, (namespace) => this.#enqueue('retained', namespace));
     const reconcilers: Readonly<Record<Kind, Reconcile>> = {
       binding: createBindingReconciler(view),
       recipient: createRecipientReconciler(view),
       trust: createTrustReconciler(view),
+      retained: this.#retained.reconcile,
       'left-out': createMissingAgentReconciler(view),
       stuck: createStuckPodReconciler(view),
     };
@@ -134,7 +140,10 @@ export class Controller {
       this.#queueBindings(pod);
     });
     const publishing = createPublishingTasks(options, (key) => this.#enqueue('binding', key));
-    this.#tasks = createTaskScheduler([deliveryPoll, ...publishing, ...createCleanUpTasks(view)], log);
+    this.#tasks = createTaskScheduler(
+      [deliveryPoll, ...publishing, ...createCleanUpTasks(view, (deleted) => this.#retained.swept(deleted))],
+      log,
+    );
   }
 
   start(): void {
@@ -159,6 +168,7 @@ export class Controller {
     for (const object of this.#bindings.objects.all()) this.#enqueue('binding', getObjectKey(object));
     for (const pod of this.#pods.objects.all()) if (hasAgent(pod)) this.#enqueue('recipient', getObjectKey(pod));
     this.trustChanged();
+    this.#retained.refresh();
   }
 
   /**
@@ -191,7 +201,7 @@ export class Controller {
   }
 
   get #informers(): readonly Pick<Informer<never>, 'start' | 'stop'>[] {
-    return [this.#bindings, this.#pods, this.#recipients, this.#namespaces];
+    return [this.#bindings, this.#pods, this.#recipients, this.#namespaces, this.#retained.informer];
   }
 
   #enqueue(kind: Kind, name: string): void {
@@ -212,12 +222,14 @@ export class Controller {
     }
     this.#enqueue('binding', getObjectKey(object));
     this.#enqueue('trust', object.metadata.namespace ?? '');
+    if (before === undefined) this.#retained.created(object.metadata.namespace ?? '');
   }
 
   #bindingGone(object: KubernetesObject): void {
     const key = getObjectKey(object);
     this.#observed.delete(key);
     this.#queue.forget(`binding ${key}`);
+    this.#enqueue('retained', object.metadata.namespace ?? '');
     this.#queueRecipients(object);
     this.#claimsChanged(object, this.#claims.delete(object));
   }
@@ -277,6 +289,7 @@ export class Controller {
    */
   #namespaceChanged({ metadata: { name, labels } }: KubernetesObject): void {
     if (labels?.[injectLabel] === 'enabled') this.#enqueue('trust', name);
+    this.#retained.created(name);
     for (const pod of this.#pods.objects.in(name)) if (!hasAgent(pod)) this.#queueMissingAgentCheck(pod);
   }
 

@@ -17,6 +17,7 @@ const places = {
   secret: { apiVersion: 'v1', resource: 'secrets', namespace, name: 'letterlock-webhook-tls' },
   lease: { apiVersion: 'coordination.k8s.io/v1', resource: 'leases', namespace, name: names.lease },
   trust: { apiVersion: 'v1', resource: 'configmaps', namespace: 'shop', name: 'letterlock-trust' },
+  retained: { apiVersion: 'v1', resource: 'configmaps', namespace: 'shop', name: 'letterlock-retained' },
   recipient: { apiVersion: group, resource: 'secretrecipients', namespace: 'shop', name: 'orders-1' },
   binding: { apiVersion: group, resource: 'secretbindings', namespace: 'shop', name: 'orders-db' },
 } as const;
@@ -50,15 +51,17 @@ describe('cleanUp()', () => {
     await create(places.secret);
     await create(places.lease);
     await create(places.trust, ours);
+    await create(places.retained, ours);
     await create(places.recipient);
     expect(await cleanUp({ api, ...names })).toEqual({
       secrets: 1,
       leases: 1,
       trusts: 1,
+      retainedLists: 1,
       recipients: 1,
       bindings: 0,
     });
-    for (const place of [places.secret, places.lease, places.trust, places.recipient])
+    for (const place of [places.secret, places.lease, places.trust, places.retained, places.recipient])
       expect(await exists(place)).toBe(false);
   });
 

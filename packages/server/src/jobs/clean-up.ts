@@ -1,11 +1,11 @@
 /**
  * Cleans up after the service has been uninstalled. This module removes the Kubernetes objects that the service created
- * and that Helm therefore does not track: the service's Secrets and Lease, the `letterlock-trust` ConfigMaps and the
- * SecretRecipients. It also removes the service's finalizers from SecretBindings, because those finalizers would
- * otherwise block the deletion of the bindings forever.
+ * and that Helm therefore does not track: the service's Secrets and Lease, the ConfigMaps `letterlock-trust` and
+ * `letterlock-retained`, and the SecretRecipients. It also removes the service's finalizers from SecretBindings, because
+ * those finalizers would otherwise block the deletion of the bindings forever.
  * @module
  */
-import { kubernetesGroup, trustConfigMap } from '@letterlock/protocol';
+import { kubernetesGroup, retainedConfigMap, trustConfigMap } from '@letterlock/protocol';
 import { buildApiPath, ignoreStatus, type ApiClient, type ResourceRef } from '../kube/api-client.ts';
 import { fieldManagers, writeFinalizers } from '../kube/apply.ts';
 import { getList, getField, getContinueToken, readObject, type KubernetesObject } from '../kube/kubernetes-object.ts';
@@ -26,6 +26,7 @@ export interface CleanUpCounts {
   readonly secrets: number;
   readonly leases: number;
   readonly trusts: number;
+  readonly retainedLists: number;
   readonly recipients: number;
   /** The number of bindings from which a finalizer was removed. */
   readonly bindings: number;
@@ -53,14 +54,15 @@ export async function cleanUp(options: CleanUpOptions): Promise<CleanUpCounts | 
   const ownPath = (apiVersion: string, resource: string, name: string): string =>
     buildApiPath({ apiVersion, resource, namespace, name });
   if (await exists(api, ownPath('apps/v1', 'statefulsets', server))) return undefined;
-  const named = { fieldSelector: `metadata.name=${trustConfigMap.name}` };
-  const trusts = await listAll(api, { apiVersion: 'v1', resource: 'configmaps' }, named);
+  const trusts = await listOwnConfigMaps(api, trustConfigMap.name);
+  const retainedLists = await listOwnConfigMaps(api, retainedConfigMap.name);
   const recipients = await listAll(api, { apiVersion: group, resource: 'secretrecipients' });
   const bindings = await listAll(api, { apiVersion: group, resource: 'secretbindings' });
   return {
     secrets: await countSuccesses(secrets, (name) => remove(api, ownPath('v1', 'secrets', name))),
     leases: await countSuccesses([lease], (name) => remove(api, ownPath('coordination.k8s.io/v1', 'leases', name))),
-    trusts: await countSuccesses(trusts.filter(isOurs), ({ path }) => remove(api, path)),
+    trusts: await countSuccesses(trusts, ({ path }) => remove(api, path)),
+    retainedLists: await countSuccesses(retainedLists, ({ path }) => remove(api, path)),
     recipients: await countSuccesses(recipients, ({ path }) => remove(api, path)),
     bindings: await countSuccesses(bindings, (binding) => release(api, binding)),
   };
@@ -114,13 +116,12 @@ async function release(api: ApiClient, { path, metadata }: Found): Promise<boole
   return (await ignoreStatus(writeFinalizers(api, path, metadata, remaining), 404)) !== undefined;
 }
 
-/**
- * Checks that a `letterlock-trust` ConfigMap was written by the service. If the chart's admission policies were not
- * installed, someone else could have created a ConfigMap with that name.
- */
-function isOurs({ metadata }: Found): boolean {
-  return (
-    metadata.name === trustConfigMap.name &&
-    getList(metadata, 'managedFields').some((each) => managers.has(getField(each, 'manager')))
+/** Lists the ConfigMaps of one name that the service wrote. Someone else may have created a ConfigMap of that name. */
+async function listOwnConfigMaps(api: ApiClient, name: string): Promise<readonly Found[]> {
+  const query = { fieldSelector: `metadata.name=${name}` };
+  return (await listAll(api, { apiVersion: 'v1', resource: 'configmaps' }, query)).filter(
+    ({ metadata }) =>
+      metadata.name === name &&
+      getList(metadata, 'managedFields').some((each) => managers.has(getField(each, 'manager'))),
   );
 }

@@ -20,6 +20,8 @@ export interface InformerOptions<T extends IdentifiedObject> {
   readonly api: ApiClient;
   /** The API path of the collection. */
   readonly path: string;
+  /** Limits the cache to the objects that match, such as `metadata.name=x`. */
+  readonly fieldSelector?: string;
   /** The resource's name, for the log. */
   readonly resource: string;
   readonly log: Logger;
@@ -99,6 +101,11 @@ export class Informer<T extends IdentifiedObject> {
     await this.#running;
   }
 
+  get #selector(): Readonly<Record<string, string>> {
+    const { fieldSelector } = this.#options;
+    return fieldSelector === undefined ? {} : { fieldSelector };
+  }
+
   async #run(): Promise<void> {
     const { signal } = this.#controller;
     const { pause = realPause } = this.#options;
@@ -155,7 +162,7 @@ export class Informer<T extends IdentifiedObject> {
       return await api.send({
         method: 'GET',
         path,
-        query: { limit: String(this.#pageSize), ...(from === undefined ? {} : { continue: from }) },
+        query: { ...this.#selector, limit: String(this.#pageSize), ...(from === undefined ? {} : { continue: from }) },
         timeoutSeconds: listTimeoutSeconds,
         signal,
       });
@@ -173,6 +180,7 @@ export class Informer<T extends IdentifiedObject> {
       method: 'GET',
       path,
       query: {
+        ...this.#selector,
         watch: 'true',
         allowWatchBookmarks: 'true',
         resourceVersion: this.#resourceVersion!,

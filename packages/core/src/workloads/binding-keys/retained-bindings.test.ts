@@ -111,6 +111,43 @@ describe('RetainedBindings', () => {
   });
 });
 
+describe('RetainedBindings.list()', () => {
+  const list = (isThere = false, namespace = 'shop') => retained.list(namespace, () => isThere);
+
+  test('lists the latest versions of a deleted binding, with the time at which a sweep destroys them', async () => {
+    await retained.record(binding);
+    await world.write(await world.make());
+    await world.write(await world.make({ ver: 2 }));
+    const destroyAtSeconds = world.clock.nowSeconds() + 7 * day;
+    const expected = [
+      { name: 'orders-db', destroyAtSeconds, secrets: [{ name: 'db', version: 2, isKeyHeldByService: true }] },
+    ];
+    await expect(list()).resolves.toEqual(expected);
+    world.clock.advance(7 * day - 1);
+    await expect(list()).resolves.toEqual(expected);
+    await expect(sweep(false)).resolves.toEqual([]);
+    world.clock.advance(1);
+    await expect(sweep(false)).resolves.toEqual(['shop/orders-db']);
+  });
+
+  test('lists nothing for an existing binding, another namespace, or a binding without stored values', async () => {
+    await retained.record(binding);
+    await world.write(await world.make());
+    await expect(list(true)).resolves.toEqual([]);
+    await expect(list(false, 'sho')).resolves.toEqual([]);
+    await world.secrets.purge('k8s/shop/orders-db');
+    await expect(list()).resolves.toEqual([]);
+  });
+
+  test('does not start the retention period of a binding that is recreated during the listing', async () => {
+    await retained.record(binding);
+    let checks = 0;
+    await retained.list('shop', () => (checks += 1) > 1);
+    world.clock.advance(30 * day);
+    await expect(sweep(false)).resolves.toEqual([]);
+  });
+});
+
 describe('a purge', () => {
   test('destroys every version, and retains the version records as proof', async () => {
     await world.write(await world.make());

@@ -1,11 +1,12 @@
 /**
  * Tracks how long the secrets of a deleted binding are retained. Each binding has a stored record, which gives the time
- * at which the binding was found to be deleted. The retention period starts when a sweep first finds the binding
- * missing from a complete list of the cluster's bindings.
+ * at which the binding was found to be deleted. The retention period starts when a sweep or a listing first finds
+ * the binding missing from a complete list of the cluster's bindings.
  * @module
  */
-import { array, integer, object, optional, seconds, text } from '@letterlock/protocol';
-import { RecordKind, type Clock, type EncryptedStore } from '../../store/index.ts';
+import { array, bindingRoot, integer, object, optional, seconds, text } from '@letterlock/protocol';
+import { listLatestVersions } from '../../secrets/index.ts';
+import { RecordKind, type Clock, type EncryptedStore, type Found } from '../../store/index.ts';
 
 /** The settings of a binding that are needed to retain and later purge its secrets after the binding is deleted. */
 export interface RetainedBinding {
@@ -18,6 +19,20 @@ export interface RetainedBinding {
    * cannot list a binding's one-time secrets.
    */
   readonly once: readonly string[];
+}
+
+/** The versioned secrets that are retained from one deleted binding. */
+export interface RetainedValues {
+  /** The name of the binding. */
+  readonly name: string;
+  /** Undefined if the retention period has not started, because the server's clock is in doubt. */
+  readonly destroyAtSeconds: number | undefined;
+  /** Each secret with the number of its latest version. */
+  readonly secrets: readonly {
+    readonly name: string;
+    readonly version: number;
+    readonly isKeyHeldByService: boolean;
+  }[];
 }
 
 export interface RetainedBindingsOptions extends EncryptedStore {
@@ -35,6 +50,8 @@ export interface RetentionSweep {
    * @throws 'unavailable'
    */
   readonly purge: (binding: RetainedBinding) => Promise<void>;
+  /** Called for each deleted binding whose retention period has not passed yet. */
+  readonly retained?: (namespace: string, name: string, destroyAtSeconds: number) => void;
 }
 
 /**
@@ -106,12 +123,13 @@ export class RetainedBindings {
    * @returns The purged bindings, as `<namespace>/<name>`.
    * @throws 'unavailable'
    */
-  async sweep({ exists: isThere, purge }: RetentionSweep): Promise<readonly string[]> {
+  async sweep({ exists: isThere, purge, retained }: RetentionSweep): Promise<readonly string[]> {
     const { clock } = this.#options;
     const purged: string[] = [];
     const now = clock.certainSeconds();
     if (now === undefined) return purged;
-    for await (const { value: record, unchanged } of records.every(this.#options)) {
+    for await (const found of records.every(this.#options)) {
+      const { value: record, unchanged } = found;
       const { ns: namespace, name, once, retain: retainSeconds, gone } = record;
       // Never purge a binding that exists. If it was deleted and then recreated, it takes over the retained secrets,
       // and the next call of `record()` clears its deletion time (`gone`).
@@ -119,7 +137,8 @@ export class RetainedBindings {
       this.#known.delete(unchanged.key);
       const since = gone ?? now;
       if (now - since < retainSeconds) {
-        if (gone === undefined) await this.#put({ ...record, gone: now });
+        if (gone === undefined) await this.#startRetention(found, now, () => isThere(namespace, name));
+        retained?.(namespace, name, since + retainSeconds);
         continue;
       }
       await purge({ namespace, name, retainSeconds, once });
@@ -127,6 +146,53 @@ export class RetainedBindings {
       purged.push(`${namespace}/${name}`);
     }
     return purged;
+  }
+
+  /**
+   * Lists the values that are retained from the deleted bindings of one namespace, and starts the retention period of
+   * those bindings that were just deleted. Bindings without a stored value are left out.
+   * @param exists - As in `RetentionSweep`, for a binding in this namespace.
+   * @throws 'unavailable'
+   */
+  async list(namespace: string, exists: (name: string) => boolean): Promise<readonly RetainedValues[]> {
+    const now = this.#options.clock.certainSeconds();
+    const listed: RetainedValues[] = [];
+    for await (const found of records.every(this.#options, namespace)) {
+      const { name, retain, gone } = found.value;
+      if (exists(name) || retain === 0) continue;
+      const isStarting = gone === undefined && now !== undefined;
+      const since = isStarting ? await this.#startRetention(found, now, () => exists(name)) : gone;
+      const secrets = await this.#listSecrets([bindingRoot, namespace, name].join('/'));
+      if (secrets.length > 0 && !exists(name))
+        listed.push({ name, destroyAtSeconds: since === undefined ? undefined : since + retain, secrets });
+    }
+    return listed;
+  }
+
+  async #listSecrets(parent: string): Promise<RetainedValues['secrets']> {
+    const secrets: RetainedValues['secrets'][number][] = [];
+    for await (const { path, ver, state, slotKeyId } of listLatestVersions(this.#options, parent)) {
+      if (state !== 'STORED') continue;
+      secrets.push({ name: path.slice(parent.length + 1), version: ver, isKeyHeldByService: slotKeyId !== undefined });
+    }
+    return secrets.toSorted((a, b) => (a.name < b.name ? -1 : 1));
+  }
+
+  /** Stores the time of a binding's deletion unless its record has changed, and returns the time that is now stored. */
+  async #startRetention(
+    { value: record, unchanged }: Found<RetainedRecord>,
+    now: number,
+    exists: () => boolean,
+  ): Promise<number | undefined> {
+    const { store, barrier } = this.#options;
+    await store.transact({ compare: [unchanged], then: [records.put(barrier, { ...record, gone: now })] });
+    this.#known.delete(unchanged.key);
+    const { value: stored, unchanged: isSame } = await records.read(this.#options, record);
+    if (stored?.gone === undefined || !exists()) return stored?.gone;
+    // The binding was recreated during the write, so `record()` may not have seen the deletion time. If that time
+    // stayed, the next deletion would destroy the secrets too early.
+    await store.transact({ compare: [isSame], then: [records.put(barrier, { ...stored, gone: undefined })] });
+    return undefined;
   }
 
   async #put(record: RetainedRecord): Promise<void> {

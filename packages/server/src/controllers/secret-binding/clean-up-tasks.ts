@@ -4,7 +4,11 @@ import type { PeriodicTask } from '../periodic-tasks.ts';
 
 const purgeEveryTicks = 200;
 
-export function createCleanUpTasks({ options, bindings, world }: ControllerView): readonly PeriodicTask[] {
+/** @param swept - Receives a description of each namespace's deleted bindings after every sweep. */
+export function createCleanUpTasks(
+  { options, bindings, world }: ControllerView,
+  swept: (deleted: ReadonlyMap<string, string>) => void,
+): readonly PeriodicTask[] {
   /** Purges the secrets of deleted bindings whose retention period has expired. */
   async function purgeRetained(sources: UnsealedSources): Promise<void> {
     if (!world.isCurrent()) return;
@@ -12,9 +16,15 @@ export function createCleanUpTasks({ options, bindings, world }: ControllerView)
     // Before each binding is purged, therefore check again that the cache is up to date.
     const mayExist = (namespace: string, name: string): boolean =>
       !world.isCurrent() || bindings.get(`${namespace}/${name}`) !== undefined;
-    for (const binding of await sources.purgeRetained(mayExist)) {
+    const deleted = new Map<string, string>();
+    const retained = (namespace: string, name: string, destroyAtSeconds: number): void =>
+      void deleted.set(namespace, `${deleted.get(namespace) ?? ''}${name} ${destroyAtSeconds},`);
+    for (const binding of await sources.purgeRetained({ exists: mayExist, retained })) {
       options.log.info({ binding }, 'Purged the secrets of a deleted binding');
+      // The binding may have been listed and purged between two sweeps.
+      retained(binding.split('/')[0]!, binding, 0);
     }
+    swept(deleted);
   }
 
   return [
