@@ -2,8 +2,7 @@
 import { copyFileSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { readClusterBlocks } from '../guide/read-blocks.ts';
-import { withForwards } from '../run/forward.ts';
-import { pageSeconds, pagesNamespace, runBlocks } from '../run/pages.ts';
+import { pageSeconds, runBlocks } from '../run/pages.ts';
 import type { Step } from '../run/story.ts';
 import type { World } from '../run/world.ts';
 
@@ -48,12 +47,7 @@ export const vaultMigrationPage: Step = {
     const expected = [shop, 'billing', 'billing', 'billing', 'secret/data/billing'].join('\t');
     if (stdout.trim() !== expected) throw new Error(`The guide listed other Deployments: ${stdout}`);
     copyFileSync(join(world.folder, 'me.key'), join(world.folder, 'move.key'));
-    await withForwards(world, { namespace: pagesNamespace, pods: ['letterlock-server-0'], port: 8443 }, ([dial = '']) =>
-      runBlocks(world, [{ heading: '', script: `PATH="${createFakeVault(world)}:$PATH"` }, copy], {
-        LETTERLOCK_ADDRESS: 'https://localhost:8443',
-        LETTERLOCK_DIAL: dial,
-      }),
-    );
+    runBlocks(world, [{ heading: '', script: `PATH="${createFakeVault(world)}:$PATH"` }, copy]);
     await world.eventually(
       'the pods did not receive the password from Vault',
       () => world.kubectl(`-n ${shop} exec deploy/orders -c app -- cat /run/letterlock/db/password`) === 'from-vault',

@@ -38,6 +38,7 @@ function createContext({ environment, print, signal }: CommandOptions, text: str
     terminal: { input: input as never, isInteractive: false, write: print },
     input,
     environment,
+    isKubectlPlugin: false,
     ...openLocalFiles(folders, print),
     signal,
     serve: () => undefined,

@@ -35,6 +35,7 @@ export const lanes: readonly Lane[] = [
       '16-as-secret',
       '07-outages',
       '18-secret-problems',
+      '19-kubectl-only',
       '05-attacks',
       '11-neighbours',
     ],
@@ -60,6 +61,7 @@ export const storiesOutsideCi: readonly string[] = [
   '15-liar',
   '17-publish',
   '18-secret-problems',
+  '19-kubectl-only',
 ];
 
 /** Returns the lanes with only the chosen stories, and leaves out lanes that become empty. */

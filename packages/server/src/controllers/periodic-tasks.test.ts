@@ -6,7 +6,8 @@ import { createCleanUpTasks } from './secret-binding/clean-up-tasks.ts';
 test('runs one step of the key sweep at a time, and continues after a step fails', async () => {
   const warned: string[] = [];
   const log = { warn: (_: object, message: string) => warned.push(message) } as never;
-  const scheduler = createTaskScheduler(createCleanUpTasks({ options: { log } } as unknown as ControllerView), log);
+  const tasks = createCleanUpTasks({ options: { log } } as unknown as ControllerView, () => undefined);
+  const scheduler = createTaskScheduler(tasks, log);
   const steps: PromiseWithResolvers<boolean>[] = [];
   const sources = {
     sweepKeys: () => {
@@ -24,4 +25,16 @@ test('runs one step of the key sweep at a time, and continues after a step fails
   expect(steps).toHaveLength(2);
   steps[1]!.resolve(true);
   await scheduler.settle();
+});
+
+test('reports the namespaces in which a sweep retained or purged a deleted binding', async () => {
+  const view = { options: { log: { info: () => undefined } }, world: { isCurrent: () => true } };
+  const reported: string[] = [];
+  const [purge] = createCleanUpTasks(view as unknown as ControllerView, (deleted) => reported.push(...deleted.keys()));
+  const purgeRetained: UnsealedSources['purgeRetained'] = async ({ retained }) => {
+    retained?.('shop', 'orders-db', 1);
+    return ['web/login'];
+  };
+  await purge?.run({ purgeRetained } as UnsealedSources);
+  expect(reported).toEqual(['shop', 'web']);
 });

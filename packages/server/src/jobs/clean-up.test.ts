@@ -110,7 +110,14 @@ describe('cleanUp()', () => {
   test('deletes nothing when it runs a second time', async () => {
     await create(places.trust, ours);
     await cleanUp({ api, ...names });
-    expect(await cleanUp({ api, ...names })).toEqual({ secrets: 0, leases: 0, trusts: 0, recipients: 0, bindings: 0 });
+    expect(await cleanUp({ api, ...names })).toEqual({
+      secrets: 0,
+      leases: 0,
+      trusts: 0,
+      retainedLists: 0,
+      recipients: 0,
+      bindings: 0,
+    });
   });
 
   test('throws when the API server rejects a request', async () => {

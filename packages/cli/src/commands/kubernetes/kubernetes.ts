@@ -32,11 +32,17 @@ import type { Row } from '../../terminal/output.ts';
 import { defineCommand } from '../../program/command.ts';
 
 export const kubernetesStatusCommand = defineCommand({
+  description:
+    'If you may not list the StatefulSets of the cluster, the command shows the same as "letterlock status".',
   options: clusterOptions,
   examples: { 'letterlock kubernetes status': 'show the installation of the current cluster' },
   async run(context, { options }) {
     const kubectl = createKubectl(options);
-    const installation = await findInstallation(kubectl);
+    const installation = await unlessDenied(findInstallation(kubectl));
+    if (installation === undefined) {
+      const { statusCommand } = await import('../service/status.ts');
+      return statusCommand.run(context, { arguments: [], options: options as never });
+    }
     const { metadata, spec, status } = installation;
     const namespace = metadata.namespace ?? '';
     const mode = metadata.labels?.[`${kubernetesGroup}/mode`] ?? 'unknown';
