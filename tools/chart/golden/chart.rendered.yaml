@@ -194,7 +194,7 @@ data: { test.mjs: files/test.mjs }
 # transient:
 metadata: { labels: { <<: letterlock.labels }, annotations: { helm.sh/hook: post-delete, helm.sh/hook-weight: "-2", helm.sh/hook-delete-policy: "before-hook-creation,hook-succeeded" } }
 rules:
-  - { apiGroups: [ "" ], resources: [ configmaps ], resourceNames: [ letterlock-trust ], verbs: [ delete, list ] }
+  - { apiGroups: [ "" ], resources: [ configmaps ], resourceNames: [ letterlock-trust, letterlock-retained ], verbs: [ delete, list ] }
   - { apiGroups: [ letterlock.dev ], resources: [ secretrecipients ], verbs: [ delete, list ] }
   - { apiGroups: [ letterlock.dev ], resources: [ secretbindings ], verbs: [ list, patch ] }
 --- # rbac.authorization.k8s.io/v1 ClusterRoleBinding /letterlock-clean-up
