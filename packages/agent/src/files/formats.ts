@@ -24,6 +24,17 @@ export function renderFile(file: FileSpecification, values: SecretValues): Uint8
   return formats[file.format ?? 'raw'](file, values);
 }
 
+/**
+ * Lists the keys that a dotenv file of a whole secret leaves out, because their names are not variable names. Refusing
+ * the file instead would stop every new pod as soon as someone adds a key such as `tls.crt`. If no key is usable, none
+ * is skipped, so that rendering fails.
+ */
+export function listSkippedKeys({ format, key }: FileSpecification, values: SecretValues): readonly string[] {
+  if (format !== 'dotenv' || key !== undefined) return [];
+  const invalid = [...values.keys()].filter((name) => !variableName.test(name));
+  return invalid.length === values.size ? [] : invalid;
+}
+
 type Format = (file: FileSpecification, values: SecretValues) => Uint8Array;
 const formats: Readonly<Record<NonNullable<FileSpecification['format']>, Format>> = {
   raw: ({ key }, values) => {
@@ -31,7 +42,7 @@ const formats: Readonly<Record<NonNullable<FileSpecification['format']>, Format>
     if (chosen === undefined)
       throw createRenderError(
         'file_key_needed',
-        'A file with format: raw must set "key" in the binding, because its secret has several keys',
+        'A raw file must name its key, because its secret has several keys. Add #<key> to the annotation letterlock.dev/secret-<n>',
       );
     return Uint8Array.from(selectEntries(chosen, values)[0]![1]);
   },
@@ -42,9 +53,11 @@ const formats: Readonly<Record<NonNullable<FileSpecification['format']>, Format>
     const commas = lines.flatMap((line, n) => (n === 0 ? [line] : [encodeUtf8(','), line]));
     return concatErasing([encodeUtf8('{'), ...commas, encodeUtf8('}')]);
   },
-  dotenv: ({ key }, values) =>
-    concatErasing(
-      selectEntries(key, values).flatMap(([name, value]) => {
+  dotenv: (file, values) => {
+    const skipped = listSkippedKeys(file, values);
+    return concatErasing(
+      selectEntries(file.key, values).flatMap(([name, value]) => {
+        if (skipped.includes(name)) return [];
         if (!variableName.test(name)) {
           throw createRenderError(
             'dotenv_name',
@@ -60,7 +73,8 @@ const formats: Readonly<Record<NonNullable<FileSpecification['format']>, Format>
         const inner = expand(value, (byte) => (isPlain ? undefined : shellEscapes.get(byte)) ?? [byte]);
         return [encodeUtf8(`${name}=${delimiter}`), inner, encodeUtf8(delimiter), newline.slice()];
       }),
-    ),
+    );
+  },
 };
 
 /**

@@ -3,7 +3,7 @@
  * @module
  */
 import { type PodDelivery, defaultFilePermissions, limits, ProblemError } from '@letterlock/protocol';
-import { renderFile } from './formats.ts';
+import { listSkippedKeys, renderFile } from './formats.ts';
 import { planFiles, type PlannedFile } from './plan-files.ts';
 import { renderStagedFiles } from './stage-references.ts';
 import { renderVariables } from './variables.ts';
@@ -56,7 +56,14 @@ export class WrittenSet {
     );
     if (sources === this.#sources) return false;
     const values = new Map(secrets.map((secret) => [formatSecretName(secret), secret.values]));
-    const files = [...renderSet(this.#plan(secrets, listed), (file) => values.get(formatSecretName(file))!)];
+    const getValues = (file: PlannedFile): SecretValues => values.get(formatSecretName(file))!;
+    const planned = this.#plan(secrets, listed);
+    const files = [...renderSet(planned, getValues)];
+    for (const file of planned) {
+      const skipped = listSkippedKeys(file, getValues(file)).length;
+      if (skipped > 0)
+        this.#options.log.warn('A dotenv file omits keys that are not variable names', { path: file.path, skipped });
+    }
     let staged: readonly FileToWrite[] = [];
     try {
       const { env, as_secret: plan } = this.#options.pod;
