@@ -15,7 +15,7 @@ import {
   type ApiClient,
 } from '@letterlock/server/kube';
 import type { createLog } from '@letterlock/server/log';
-import { buildSecret } from './build-secret.ts';
+import { buildSecret, findMissingKeys } from './build-secret.ts';
 import type { CachedBinding, LatestWrite, WantedSecret } from './cached-binding.ts';
 import { PublishError } from './publish-error.ts';
 import { deleteSecret, writeSecret } from './secret-writer.ts';
@@ -114,7 +114,8 @@ export class BindingPublisher implements Disposable {
     const read = this.#cached.get(wanted.name)?.read;
     try {
       if (read !== undefined) await this.#write(binding, wanted, read);
-      if (failure !== undefined) throw failure;
+      const problem = failure ?? (read && findMissingKeys(binding.metadata, wanted, read.values));
+      if (problem !== undefined) throw problem;
     } catch (error) {
       if (error instanceof PublishError) this.#record(binding, wanted, error, error.cause);
       throw error;

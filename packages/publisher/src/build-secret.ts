@@ -34,19 +34,22 @@ export interface SecretObject {
 type Values = ReadonlyMap<string, SecretBytes>;
 
 /**
- * Builds the complete Secret. Keys that the binding does not list are left out, even if a writer supplied them.
- * @throws PublishError with the reason `KeysMissing` or `TemplateFailed`.
+ * Builds the complete Secret. Keys that the binding does not list are left out, even if a writer supplied them. So are
+ * listed keys that have no value yet, because adding a key must not stop the other keys from being published.
+ * @throws PublishError with the reason `KeysMissing` if the Secret cannot be built without those keys, or with the reason
+ * `TemplateFailed`.
  */
-export function buildSecret(
-  { name, namespace, uid }: CachedBinding['metadata'],
-  wanted: WantedSecret,
-  values: Values,
-): SecretObject {
+export function buildSecret(binding: CachedBinding['metadata'], wanted: WantedSecret, values: Values): SecretObject {
+  const { name, namespace, uid } = binding;
   const { keys, asSecret } = wanted;
-  const missing = keys.filter((key) => !values.has(key));
-  if (missing.length > 0) {
-    const message = `${wanted.name} was written without ${missing.slice(0, 4).join(', ')}, which the binding requires: letterlock secret update ${wanted.name} --binding ${namespace}/${name}`;
-    throw new PublishError('KeysMissing', message);
+  const listed = new Map(keys.filter((key) => values.has(key)).map((key) => [key, values.get(key)!]));
+  const missing = findMissingKeys(binding, wanted, values);
+  if (missing !== undefined && listed.size === 0) throw missing;
+  let data: SecretObject['data'];
+  try {
+    data = buildData(asSecret, listed);
+  } catch (error) {
+    throw missing ?? error;
   }
   return {
     apiVersion: 'v1',
@@ -62,8 +65,20 @@ export function buildSecret(
       ],
     },
     type: asSecret.type ?? 'Opaque',
-    data: buildData(asSecret, new Map(keys.map((key) => [key, values.get(key)!]))),
+    data,
   };
+}
+
+/** Returns the error that names the listed keys without a value, or undefined if every key has one. */
+export function findMissingKeys(
+  { name, namespace }: CachedBinding['metadata'],
+  wanted: WantedSecret,
+  values: Values,
+): PublishError | undefined {
+  const missing = wanted.keys.filter((key) => !values.has(key));
+  if (missing.length === 0) return undefined;
+  const message = `${wanted.name} was written without ${missing.slice(0, 4).join(', ')}, which the binding requires: letterlock secret update ${wanted.name} --binding ${namespace}/${name}`;
+  return new PublishError('KeysMissing', message);
 }
 
 function buildData({ name, templates }: WantedSecret['asSecret'], values: Values): SecretObject['data'] {

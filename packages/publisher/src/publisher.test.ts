@@ -169,8 +169,25 @@ describe('BindingPublisher', () => {
     await expectState({ orders: 'first-value' }, 'orders Published');
   });
 
+  test('restores and updates the Secret while an added key has no value yet', async () => {
+    await apply({ ...published('orders'), keys: ['password', 'token'] });
+    await world.deleteSecret('orders');
+    await restore();
+    await expectState({ orders: 'first-value' }, 'orders KeysMissing');
+    await world.write(2, 'second-value');
+    await reconcile();
+    await expectState({ orders: 'second-value' }, 'orders KeysMissing');
+  });
+
   test.each([
-    { reason: 'KeysMissing', secret: { ...published('orders'), keys: ['password', 'username'] } },
+    { reason: 'KeysMissing', secret: { ...published('orders'), keys: ['username'] } },
+    {
+      reason: 'KeysMissing',
+      secret: {
+        ...published('orders', { templates: [{ key: 'a', template: '<< .token >>' }] }),
+        keys: ['password', 'token'],
+      },
+    },
     { reason: 'TemplateFailed', secret: published('orders', { templates: [{ key: 'a', template: '<< .typo >>' }] }) },
   ])('leaves the Secret and reports $reason if the Secret cannot be built', async ({ reason, secret }) => {
     await apply(secret);
