@@ -256,7 +256,7 @@ export default defineConfig({
     restrictLayer('packages/cli/src/commands/service/{server,dev}.ts', {
       modules: [...cliModules, '@letterlock/server/*'],
     }),
-    restrictLayer('packages/cli/src/kubernetes/explain-secrets.ts', {
+    restrictLayer('packages/cli/src/{kubernetes/explain-secrets.ts,new-binding/*.ts,secret-import/*.ts}', {
       modules: [...cliModules, `${core}/injection`, `${core}/binding`],
     }),
     restrictLayer('packages/cli/src/pkcs12/*.ts', { modules: [...cliModules, 'node-forge'] }),

@@ -46,6 +46,8 @@ export const shellNames = ['bash', 'zsh', 'fish'] as const;
 const optionChoices: Readonly<Record<string, Readonly<Record<string, readonly string[]>>>> = {
   '': { '-o': ['json', 'table'], '--output': ['json', 'table'] },
   ' grant put': { '--verbs': verbs },
+  ' create secret': { '--dry-run': ['none', 'client', 'server'] },
+  ' import secret': { '--dry-run': ['none', 'client', 'server'] },
   ' explain': { '--verb': verbs },
   ' key generate': { '--kind': ['P-256', 'P-384', 'Ed25519', 'RSA'] },
   ' quickstart': { '--mode': ['transient', 'durable'] },

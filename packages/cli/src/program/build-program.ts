@@ -95,6 +95,10 @@ async function loadCommand(program: Parser, parser: Parser, entry: CommandEntry,
     if (repeatedOptions.some((name) => name === option.long)) option.argParser(collect);
     parser.addOption(option);
   }
+  if (Object.hasOwn(command.options ?? {}, '--dry-run <strategy>')) {
+    const parseOptions = parser.parseOptions.bind(parser);
+    parser.parseOptions = (words) => parseOptions(completeDryRun(words));
+  }
   const formats = [...commonFormats, ...(command.outputFormats ?? [])];
   const output = program.options.find(({ long }) => long === '--output')!;
   output.choices([...new Set([...output.argChoices!, ...formats])]);
@@ -115,6 +119,16 @@ async function loadCommand(program: Parser, parser: Parser, entry: CommandEntry,
       throw createUsageError(`Cannot use --output: expected one of ${formats.join(', ')}`, 'see --help');
     return run(withLists, parser);
   });
+}
+
+/**
+ * Rewrites a `--dry-run` without a strategy as `--dry-run=client`, as kubectl reads it. If the value were declared as
+ * optional, commander would take a following name as the value.
+ */
+function completeDryRun(words: readonly string[]): string[] {
+  return words.map((word, index) =>
+    word === '--dry-run' && !['none', 'client', 'server'].includes(words[index + 1] ?? '') ? '--dry-run=client' : word,
+  );
 }
 
 function formatExamples(examples: Examples): string {

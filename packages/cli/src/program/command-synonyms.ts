@@ -28,7 +28,7 @@ const synonymsByCommand: Readonly<Record<string, string>> = {
   'secret read':
     'read get cat show view print fetch reveal kv-get secrets-get secret-get secret-cat secret-show secret-view secret-fetch secret-open secret-decrypt',
   'secret write':
-    'write put set store save add insert create edit update patch kv-put kv-set kv-patch secrets-set secret-put secret-set secret-add secret-create secret-save secret-store secret-insert secret-edit secret-update secret-patch secret-encrypt secret-wrap',
+    'write put set store save add insert edit update patch kv-put kv-set kv-patch secrets-set secret-put secret-set secret-add secret-create secret-save secret-store secret-insert secret-edit secret-update secret-patch secret-encrypt secret-wrap',
   'secret list': 'list ls find dir kv-list kv-ls secrets-list secret-ls secret-find',
   'secret versions': 'history versions metadata kv-metadata secret-history secret-metadata secret-log',
   'secret destroy': 'destroy delete del rm remove erase purge unset kv-delete kv-destroy kv-rm',
@@ -41,7 +41,8 @@ const synonymsByCommand: Readonly<Record<string, string>> = {
   lookup: 'wrap-status track',
   'key generate':
     'keygen genkey gen-key generate generate-key full-generate-key quick-generate-key key-gen key-new key-create key-make key-add key-init',
-  'key import': 'import key-load',
+  'key import': 'key-load',
+  'import secret': 'migrate secret-import secret-migrate',
   'key show':
     'whoami id fingerprint export pubkey public-key list-keys key-get key-list key-ls key-export key-id key-view key-read',
   'identity register': 'register enroll enrol join identity-add identity-create identity-new identity-put',

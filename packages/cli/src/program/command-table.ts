@@ -9,6 +9,8 @@ import { CommandCatalog, type CommandTable } from './command-catalog.ts';
 const commandGroups: Readonly<Record<string, string>> = {
   secret: 'Write, read and share versioned secrets',
   binding: 'Rename SecretBindings, and list the values of deleted ones',
+  create: 'Create a secret for pods',
+  import: 'Import a Kubernetes Secret',
   keeper: 'Deploy a keeper in a cluster',
   key: 'Create, import and show keys',
   identity: 'Register identities, and give them local names',
@@ -48,6 +50,14 @@ const commandTable: CommandTable = {
     receipt: {
       summary: 'Verify the receipt of a one-time secret, offline',
       load: async () => (await import('../commands/wraps/receipt.ts')).receiptCommand,
+    },
+    'create secret': {
+      summary: 'Create a SecretBinding and write its value',
+      load: async () => (await import('../commands/secrets/create-secret.ts')).createSecretCommand,
+    },
+    'import secret': {
+      summary: 'Move a Kubernetes Secret into a SecretBinding',
+      load: async () => (await import('../commands/secrets/import-secret.ts')).importSecretCommand,
     },
     'secret write': {
       summary: 'Encrypt and store a new version of a secret',

@@ -36,7 +36,7 @@ export { isKubeletTooOld } from './awaited-secrets.ts';
 export { trimPod, type CachedPod } from './cached-pod.ts';
 export { createJsonPatch } from './json/json-patch.ts';
 export { isPlacedFor, type BindingMountSpec } from './place-files.ts';
-export { readPod, type Pod } from './pod.ts';
+export { readPod, sharedNamespaces, type Pod } from './pod.ts';
 export { withEarlierClaims } from './as-secret/earlier-claims.ts';
 export { restoreReferences } from './as-secret/replaced-references.ts';
 export { listSecretReferences, type SecretReference } from './as-secret/secret-references.ts';
