@@ -10,6 +10,8 @@ export interface BenchmarkOptions {
   /** The size of the larger burst of pods. The default is close to the capacity of one node. */
   readonly manyPods: number;
   readonly bindings: number;
+  /** The larger number of single-key changes after which a read is measured. */
+  readonly changes: number;
   /** The duration of benchmarks that take samples over time. */
   readonly minutes: number;
   readonly print: (line: string) => void;

@@ -3,6 +3,7 @@ import { parseArgs } from 'node:util';
 import { agentMemory } from './agent-memory.ts';
 import { admission } from './admission.ts';
 import { openBenchCluster, type BenchCluster } from './bench-cluster.ts';
+import { changes } from './changes.ts';
 import { controller } from './controller.ts';
 import { enrolment } from './enrolment.ts';
 import { describeMachine } from './figures.ts';
@@ -20,6 +21,7 @@ const benchmarks: Readonly<Record<string, Benchmark>> = {
   'pod-start': podStart,
   'pods-at-once': podsAtOnce,
   reads,
+  changes,
   keepers,
   'agent-memory': agentMemory,
   controller,
@@ -39,10 +41,11 @@ ${Object.entries(benchmarks)
   .join('\n')}
 
 Options:
-  --seconds N      duration of each load in enrolment and admission (default: 6)
+  --seconds N      duration of each load in enrolment, admission and changes (default: 6)
   --pods N         number of pods of each kind, and of timed writes in publisher (default: 20)
   --many-pods N    number of pods in the larger burst of pods-at-once (default: 100)
   --bindings N     number of bindings in controller and publisher (default: 1000)
+  --changes N      number of single-key changes to compare with ten changes (default: 1000)
   --minutes N      duration of the updates in agent-memory, and of all idling in publisher (default: 4)
 `;
 
@@ -53,6 +56,7 @@ const { values, positionals } = parseArgs({
     pods: { type: 'string', default: '20' },
     'many-pods': { type: 'string', default: '100' },
     bindings: { type: 'string', default: '1000' },
+    changes: { type: 'string', default: '1000' },
     minutes: { type: 'string', default: '4' },
     help: { type: 'boolean', default: false },
   },
@@ -62,6 +66,7 @@ const numbers = {
   pods: Number(values.pods),
   manyPods: Number(values['many-pods']),
   bindings: Number(values.bindings),
+  changes: Number(values.changes),
   minutes: Number(values.minutes),
 };
 const isInvalid =
