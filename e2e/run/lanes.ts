@@ -43,7 +43,17 @@ export const lanes: readonly Lane[] = [
   {
     name: 'lifecycle',
     nodeCount: 1,
-    stories: ['02-bindings', '02-guards', '08-lifecycle', '09-attestation', '06-lifetimes', '13-restarts', '15-liar'],
+    stories: [
+      '02-bindings',
+      '02-guards',
+      '08-lifecycle',
+      '09-attestation',
+      '06-lifetimes',
+      '13-restarts',
+      '15-liar',
+      '22-sharing',
+      '22-released-agents',
+    ],
   },
 ];
 
@@ -62,6 +72,8 @@ export const storiesOutsideCi: readonly string[] = [
   '17-publish',
   '18-secret-problems',
   '19-kubectl-only',
+  '22-released-agents',
+  '22-sharing',
 ];
 
 /** Returns the lanes with only the chosen stories, and leaves out lanes that become empty. */

@@ -39,6 +39,11 @@ function copySource(root: string, copy: string): void {
     mkdirSync(dirname(join(copy, path)), { recursive: true });
     copyFileSync(join(root, path), join(copy, path));
   }
+  linkAllModules(root, copy);
+}
+
+/** Gives a copy of the source the dependencies of `root`. The workspace links point to the copy's own packages. */
+export function linkAllModules(root: string, copy: string): void {
   linkModules(root, copy, '.');
   for (const name of readdirSync(join(copy, 'packages'))) linkModules(root, copy, join('packages', name));
 }

@@ -142,6 +142,11 @@ export class World implements Disposable {
     return (await this.#provideImage(name)).image;
   }
 
+  /** Imports an OCI archive that is not one of the test images. */
+  importImage(file: string): void {
+    importImage(this.#requireOwnCluster(), file);
+  }
+
   /** Returns the digest (`sha256:…`) of a test image, as kubelets report it. */
   async imageDigest(name: ImageName): Promise<string> {
     const { image, digest } = await this.#provideImage(name);
