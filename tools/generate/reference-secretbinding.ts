@@ -50,6 +50,48 @@ The table lists the fields of \`spec\`. Fields in **bold** are required.
 
 ${table(['Field', 'Value', 'Default', 'Description'], listFields(schema))}
 
+## Sharing stored values
+
+A stored version is addressed to the ServiceAccounts that the binding had when its values were written. Three fields give
+stored values to someone else. [Only users who may create pods](../concepts/kubernetes-security.md#sharing-stored-values) in
+the namespace may add to them, and the condition [\`Shared\`](kubernetes-status.md#shared) reports whether they are in effect.
+
+\`\`\`yaml
+spec:
+  workload:
+    serviceAccountNames: [orders, worker]
+    shareEarlierValuesWith: [worker] # Pods of worker also receive what was written for orders alone.
+  recipients:
+    - { name: dba, thumbprint: RUNJ5CLwUpcZHq0T4h09tSDlq-9SBV5JZLgvshP1k6E } # This key may read the values.
+  secrets:
+    - name: db
+      keys: [username, password]
+      allowCopyFrom: { binding: old-orders, secret: db } # The writers may copy that secret into this one.
+\`\`\`
+
+Removing a name or a recipient stops further reads. It does not take back a value that a pod or a person already has, so
+write a new value too. One-time secrets are never shared. With \`keyHeldBy: Pod\`, a recipient reads the versions that
+writers encrypt to it, and is not a keeper: it cannot pass keys to pods.
+
+### When the cluster fills in shareEarlierValuesWith
+
+On a cluster that serves MutatingAdmissionPolicies, as Kubernetes 1.36 does, you usually need not set
+\`shareEarlierValuesWith\`. The chart installs a policy that maintains the list when a binding with \`keyHeldBy: Service\` is
+updated:
+
+- If a user who may create pods adds a ServiceAccount, the policy adds its name to the list.
+- If anyone removes a ServiceAccount, the policy removes its name from the list.
+- If \`kubectl replace\` sends a manifest without the list, the policy preserves the list.
+
+The policy leaves the list alone if your manifest sets it, or if the request itself changes it. To add a ServiceAccount
+that receives only later writes, set \`shareEarlierValuesWith: []\` in the manifest. To withdraw a name that the policy
+added, remove it with \`kubectl edit\`. The policy does nothing when a binding is created, so set the list in the manifest
+if it must survive deleting and recreating the binding.
+
+Helm and Argo CD detect whether the cluster serves such policies. If you install the output of \`helm template\`, set the
+chart value [\`policies.shareWithAddedServiceAccounts\`](values.md) to \`true\`. Without the policy, set the list yourself. The
+binding's status gives the command.
+
 ## Validation rules
 
 The API server also checks rules that the table does not show. It rejects an invalid binding with one of these messages:

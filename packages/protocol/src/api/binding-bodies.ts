@@ -63,9 +63,9 @@ export type EnvelopeKeyResponse = ReturnType<typeof envelopeKeyResponse>;
 export const keyHolders = ['Service', 'Pod', 'Reader'] as const;
 export type KeyHolder = (typeof keyHolders)[number];
 /**
- * The response that describes a SecretBinding to its writers. `holders` lists the binding's keepers or readers. A
- * writer encrypts secrets only to the holders that it trusts. A holder that has not registered its public keys with the
- * service yet has no `keyset`.
+ * The response that describes a SecretBinding to its writers. `holders` lists the binding's keepers and recipients,
+ * unless the service holds the key. A writer encrypts secrets only to the holders that it trusts. A holder that has not
+ * registered its public keys with the service yet has no `keyset`, and only a keeper has `running`.
  */
 export const bindingResponse = openObject({
   held: oneOf(...keyHolders),
