@@ -4,7 +4,7 @@
  * @module
  */
 import { KeptBinding, type KeptPod } from '@letterlock/client/testing/kept-binding';
-import { liveBinding } from '@letterlock/core/testing';
+import { liveBinding } from '@letterlock/core/testing/fake-cluster';
 import type { Benchmark, BenchmarkOptions } from './benchmark.ts';
 import { formatLatencies, formatTable, percentile } from './figures.ts';
 

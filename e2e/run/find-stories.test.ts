@@ -21,9 +21,12 @@ describe('without Jest', () => {
     expect(stdout).toMatch(/^01-boot,02-bindings,/);
   });
 
-  test.each(['server/testing', 'core/testing/stored-records'])('benchmarks can import %s', (name) => {
-    const { stderr } = importWithoutJest(`await import('@letterlock/${name}');`);
+  test.each(['server/testing', 'core/testing/stored-records', 'client/testing/kept-binding'])(
+    'benchmarks can import %s',
+    (name) => {
+      const { stderr } = importWithoutJest(`await import('@letterlock/${name}');`);
 
-    expect(stderr).toBe('');
-  });
+      expect(stderr).toBe('');
+    },
+  );
 });

@@ -10,7 +10,13 @@ import { createServer, type AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { requestDelivery, decodeValues, readSecret, RpcClient, type Trust } from '@letterlock/agent/testing';
-import { agentImageDigest, injectionSettings, liveBinding, buildLivePod, reviewedPod } from '@letterlock/core/testing';
+import {
+  agentImageDigest,
+  injectionSettings,
+  liveBinding,
+  buildLivePod,
+  reviewedPod,
+} from '@letterlock/core/testing/fake-cluster';
 import {
   certificatePem,
   createSelfSignedCertificate,

@@ -2,7 +2,7 @@
  * Runs a real server in this process, with fake Kubernetes dependencies and bindings that the test controls.
  * @module
  */
-import { FakeBindings, FakeWitness, injectionSettings } from '@letterlock/core/testing';
+import { FakeBindings, FakeWitness, injectionSettings } from '@letterlock/core/testing/fake-cluster';
 import { certificatePem, createSelfSignedCertificate, generateSigningKey } from '@letterlock/crypto';
 import { loadConfig } from '../config/config.ts';
 import { startServer, type RunningServer } from '../main.ts';

@@ -7,7 +7,7 @@ import {
   liveBinding,
   buildLivePod,
   reviewedPod,
-} from '@letterlock/core/testing';
+} from '@letterlock/core/testing/fake-cluster';
 import type { KubernetesPorts } from '../session/kubernetes-ports.ts';
 
 const loopback = '127.0.0.1';

@@ -1,5 +1,5 @@
 /**
- * Exports the helpers that run a server with fake pods and bindings. They work only under Jest.
+ * Exports the helpers that run a server with fake pods and bindings.
  * @module
  */
 export { startBindingService, type BindingService } from './binding-service.ts';
