@@ -147,6 +147,10 @@ const allSteps: readonly Step[] = [
     title: 'a released keeper and agent deliver a version that is also encrypted to a recipient',
     seconds: 240,
     async run(world) {
+      world.kubectl(patchWords('kept', { recipients: [holder(world, 'dba')] }));
+      await waitForReason(world, 'kept', 'Shared', 'Shared');
+      for (const key of ['dba', keeper])
+        await withClient(world, { service, key }, (client) => client.register(evidenceOf('kept')));
       world.apply([namespaceObject(keeper)]);
       world.kubectl(`-n ${keeper} create secret generic keeper --from-file=keeper.key=${keeper}.key`);
       const manifest = `${releasedSource}/packages/cli/bin/letterlock keeper manifest --binding ${shop}/kept --namespace ${keeper} --key-secret keeper --image ${released.server.image}`;
@@ -155,10 +159,6 @@ const allSteps: readonly Step[] = [
       );
       assert.equal(status, 0, stderr);
       scaleKeeper(world, keeper, 1);
-      world.kubectl(patchWords('kept', { recipients: [holder(world, 'dba')] }));
-      await waitForReason(world, 'kept', 'Shared', 'Shared');
-      for (const key of ['dba', keeper])
-        await withClient(world, { service, key }, (client) => client.register(evidenceOf('kept')));
       const to = [readKeyId(world, 'dba'), readKeyId(world, keeper)];
       const write = { ...secretOf('kept'), keyHeldBy: 'Pod', to, ver: 1 } as const;
       const { recipients } = await asWriter(world, (client) =>

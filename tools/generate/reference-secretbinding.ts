@@ -69,8 +69,8 @@ spec:
       allowCopyFrom: { binding: old-orders, secret: db } # The writers may copy that secret into this one.
 \`\`\`
 
-Removing a name or a recipient stops further reads. It does not take back a value that a pod or a person already has, so
-write a new value too. One-time secrets are never shared. With \`keyHeldBy: Pod\`, a recipient reads the versions that
+Removing a name from the list does not affect the versions that were written while it was listed. Neither that nor removing
+a recipient takes back a value that a pod or a person already has, so write a new value too. One-time secrets are never shared. With \`keyHeldBy: Pod\`, a recipient reads the versions that
 writers encrypt to it, and is not a keeper: it cannot pass keys to pods.
 
 ### When the cluster fills in shareEarlierValuesWith

@@ -10,7 +10,10 @@ import type { Condition, ObservedBinding } from './observed-binding.ts';
 
 /** Returns the binding as if it had none of the sharing fields. The readers of a `Reader` binding are not affected. */
 export function withoutSharing(binding: Binding): Binding {
-  const secrets = binding.secrets.map(({ allowCopyFrom: _, ...secret }) => secret);
+  const secrets = binding.secrets.map((secret) => {
+    const { allowCopyFrom: _, ...others } = secret;
+    return others;
+  });
   return { ...binding, sharedWith: [], recipients: [], secrets };
 }
 
@@ -40,8 +43,8 @@ export function decideShared(
       if (version === undefined || gone !== undefined || opensOnce === true) continue;
       const lacking = binding.recipients.filter(({ thumbprint }) => !recipients.includes(`k:${thumbprint}`));
       if (lacking.length === 0) continue;
-      const ids = new Set([...binding.holders, ...binding.recipients].map(({ thumbprint }) => `--to=${thumbprint}`));
-      const command = `letterlock secret write ${name} --binding ${binding.namespace}/${binding.name} ${[...ids].join(' ')}`;
+      const ids = new Set([...binding.holders, ...binding.recipients].map(({ thumbprint }) => thumbprint));
+      const command = `letterlock secret write ${name} --binding ${binding.namespace}/${binding.name} --to=${[...ids].join(' --to=')}`;
       const message = `${name} was not encrypted to these recipients (${formatHolderNames(lacking)}). Verify the ids, then write it again: ${command}`;
       return { status: 'False', reason: 'RewriteNeeded', message };
     }
