@@ -40,6 +40,7 @@ const changeMembers = {
   ...bindingSecretMembers,
   keyHeldBy: kinds.keyHolder,
   to: optional(kinds.identityIds),
+  listedKeys: optional(kinds.secretKeys),
   alsoTo: optional(kinds.identityIds),
   isWriterAllowed: optional(decision),
   values: optional(kinds.values),

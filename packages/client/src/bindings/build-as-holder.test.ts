@@ -101,6 +101,34 @@ describe.each(['Pod', 'Reader'] as const)('with keyHeldBy: %s', (keyHeldBy) => {
     await expect(client.copyBindingSecret(fromService)).rejects.toMatchObject({ reason: 'holder_differs' });
   });
 
+  test('a copy to a binding that shares no holder with the source is refused', async () => {
+    const from = { binding, secret: 'db', keyHeldBy };
+    binding = createBinding();
+    edit(listHolders(added));
+    const copying = world.client(anna).copyBindingSecret({ ...change(), to: [added.id], from });
+    await expect(copying).rejects.toMatchObject({ reason: 'earlier_values_not_shared' });
+  });
+
+  test('a rollback leaves out a key only if the caller, and not just the service, says that it is unlisted', async () => {
+    edit({ secrets: [{ name: 'db', opens: 'Unlimited', keys: ['user'] }] });
+    await world.client(anna).rollbackBindingSecret({ ...change(), ver: 1 });
+    expect(await readAs(keeper)).toEqual(first);
+    await world.client(anna).rollbackBindingSecret({ ...change(), ver: 1, listedKeys: ['user'] });
+    expect(await readAs(keeper)).toEqual({ user: first.user });
+  });
+
+  test('an export of the latest version is refused if a newer version appears meanwhile', async () => {
+    const item = { at: 1, st: 'STORED', ver: 2, wrt: ben.id } as const;
+    jest.spyOn(Secrets.prototype, 'versions').mockResolvedValue({ items: [item] });
+    await expect(world.client(anna).exportBindingSecret(change())).rejects.toMatchObject({ code: 'conflict' });
+  });
+
+  test('an export is not dated far ahead to follow a very high version number', async () => {
+    await world.client(anna).writeBindingSecret({ ...place(), values: toMap(first), ver: 9_000_000_000 });
+    const exporting = world.client(anna).exportBindingSecret(change());
+    await expect(exporting).rejects.toMatchObject({ reason: 'version_ahead_of_time' });
+  });
+
   test('an export is encrypted to the holders, and numbered with its signing time', async () => {
     const { header } = await world.client(anna).exportBindingSecret(change());
     expect(header).toMatchObject({ mode: 'e2e', rcp: ids.map((id) => `k:${id}`), ver: header.iat });

@@ -51,13 +51,19 @@ export async function buildAsHolder(
   )) as KeyHolders;
   if (holders.forOnePod.includes(secret)) throw createOnceError(secret);
   const described = holders.secrets.find(({ name }) => name === secret);
-  const keyChange = { operation, listed: described?.keys, set: [...set.keys()], remove };
+  const listed = { listed: change.listedKeys ?? described?.keys, isListUnverified: change.listedKeys === undefined };
+  const keyChange = { operation, ...listed, set: [...set.keys()], remove };
   checkKeyChange(keyChange);
 
   using source = await readSource(secrets, change, change.source, deadline);
   const carried = await chooseCarriedKeys(keyChange, [...source.values.keys()], async () => {
-    using latest = await readSource(secrets, change, { path, ver: undefined }, deadline).catch(ignoreRefusal);
-    return latest && [...latest.values.keys()];
+    try {
+      using latest = await readSource(secrets, change, { path, ver: undefined }, deadline);
+      return [...latest.values.keys()];
+    } catch (error) {
+      if (!isProblemError(error) || !['not_found', 'gone', 'denied'].includes(error.code)) throw error;
+      return error.code === 'denied' ? undefined : [];
+    }
   });
   const target = carried.length === 0 ? holders : restrictHolders(holders, source, change.alsoTo ?? []);
   const values = new Map<string, Content>([...carried.map((key) => [key, source.values.get(key)!] as const), ...set]);
@@ -68,6 +74,10 @@ export async function buildAsHolder(
   if (operation === 'export') {
     // A SecretEnvelope's version number is its signing time, and must be higher than that of every stored version.
     const [latest] = await secrets.versions(path, deadline);
+    if (change.source.ver === undefined && latest?.ver !== source.ver) {
+      const detail = `Cannot export ${secret}: another writer changed it at the same time. Try again`;
+      throw new ProblemError('conflict', { reason: 'changed_during_export', detail });
+    }
     ver = iat = Math.max(iat, (latest?.ver ?? 0) + 1);
     if (iat > holders.atSeconds + maxSecondsAhead) throw createVersionAheadError(secret, ver - 1);
   }
@@ -109,11 +119,6 @@ async function readSource(
       cause: error,
     });
   }
-}
-
-function ignoreRefusal(error: unknown): undefined {
-  if (isProblemError(error) && ['not_found', 'denied', 'gone'].includes(error.code)) return undefined;
-  throw error;
 }
 
 /**

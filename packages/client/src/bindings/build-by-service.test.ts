@@ -109,6 +109,8 @@ describe('changing single keys', () => {
 
   test.each([
     { name: 'sets an unlisted key', change: { values: toMap({ hunter2: 'x' }) }, message: 'does not list 1 of' },
+    { name: 'removes a key that does not exist', change: { remove: ['usr'] }, message: 'keys are password, user' },
+    { name: 'sets and removes a key', change: { values: toMap({ user: 'x' }), remove: ['user'] }, message: 'both' },
     { name: 'removes a listed key', change: { remove: ['user'] }, message: 'still lists user' },
   ])('leaves the current version in place when a change $name', async ({ change, message }) => {
     await expect(client().updateBindingSecret({ ...place(), ...change })).rejects.toMatchObject({
@@ -137,6 +139,23 @@ describe('changing single keys', () => {
       ...notFound,
       detail: expect.stringContaining('never'),
     });
+  });
+
+  test('refuses a version that was destroyed', async () => {
+    const prepared = jest.spyOn(Secrets.prototype, 'prepare');
+    await update({ user: 'x' });
+    await (prepared.mock.contexts[0] as Secrets).purge(`k8s/shop/${binding}`);
+    await expect(update({ user: 'y' })).rejects.toMatchObject({ code: 'gone' });
+  });
+
+  test('refuses a one-time secret', async () => {
+    edit({ secrets: [{ name: 'db', opens: 'Once' }] });
+    await expect(prepare({ path: `k8s/shop/${binding}/db` })).rejects.toMatchObject({ code: 'denied' });
+  });
+
+  test('refuses to remove every key', async () => {
+    edit(withKeys('token'));
+    await expect(client().updateBindingSecret({ ...place(), remove: ['password', 'user'] })).rejects.toThrow('0 keys');
   });
 
   test('refuses an identity that may read but not write', async () => {
@@ -201,11 +220,16 @@ describe('a ServiceAccount that was added after the write', () => {
     const onlyOrders = [expect.stringMatching(/\/sa\/orders$/)];
     expect((await update({ user: 'x' })).recipients).toEqual(onlyOrders);
     await expect(worker.readAll(binding, 'db')).rejects.toMatchObject(notFound);
-    await write({ password: 'known', user: 'known' });
-    expect(await worker.readAll(binding, 'db')).toEqual({ password: 'known', user: 'known' });
     await client().rollbackBindingSecret({ ...place(), ver: 1 });
     await expect(worker.readAll(binding, 'db')).rejects.toMatchObject(notFound);
     expect((await client().exportBindingSecret(place())).header.rcp).toEqual(onlyOrders);
+  });
+
+  test('is not cut off by a rollback to a version that it may not receive', async () => {
+    await write({ password: 'known', user: 'known' });
+    const rollingBack = client().rollbackBindingSecret({ ...place(), ver: 1 });
+    await expect(rollingBack).rejects.toMatchObject({ reason: 'earlier_values_not_shared' });
+    expect(await worker.readAll(binding, 'db')).toEqual({ password: 'known', user: 'known' });
   });
 
   test('gains no stored value when a writer submits a prepared version as its own changes', async () => {
@@ -258,6 +282,20 @@ describe('copying', () => {
   ])('is refused if the destination $name', async ({ change }) => {
     const copying = client().copyBindingSecret({ ...place(await createBinding(change())), from: from() });
     await expect(copying).rejects.toMatchObject({ code: 'denied', reason: 'copy_not_allowed' });
+  });
+
+  test('copies into a new binding that lists a key that nobody has written yet', async () => {
+    const secrets = [{ ...allowing().secrets[0]!, keys: ['password', 'token'] }];
+    const other = await createBinding({ secrets });
+    await client().copyBindingSecret({ ...place(other), from: from() });
+    expect(await orders.readAll(other, 'db')).toEqual({ password: first.password });
+  });
+
+  test('is refused by the service if the source is encrypted to keepers', async () => {
+    await world.write('db', 1, 'for keepers only');
+    const source = { binding: 'orders-db', secret: 'db', keyHeldBy: 'Service' } as const;
+    const copying = client().copyBindingSecret({ ...place(await createBinding(allowing('orders-db'))), from: source });
+    await expect(copying).rejects.toThrow('keepers or readers hold its key');
   });
 
   test('is refused from a binding of the same name in another namespace', async () => {

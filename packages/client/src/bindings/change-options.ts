@@ -25,6 +25,11 @@ export interface ChangeBindingSecretOptions extends CallOptions, BindingSecretNa
    * identity would otherwise sign values that a compromised service has forged.
    */
   readonly isWriterAllowed?: ((writerId: string) => boolean) | undefined;
+  /**
+   * With `Pod` or `Reader`: the keys that the SecretBinding lists for the secret. A rollback or a copy leaves out other
+   * keys only if this option is set, because the service is not trusted to choose them.
+   */
+  readonly listedKeys?: readonly string[] | undefined;
   /** The values to set, by key. */
   readonly values?: ReadonlyMap<string, Content> | undefined;
 }

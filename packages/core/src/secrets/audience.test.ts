@@ -28,8 +28,8 @@ describe('chooseAccounts', () => {
     expect(chooseAccounts(binding, 'prod.example', [toIds(['app'], 'bank')])).toEqual([]);
   });
 
-  test('names a placeholder for a binding that selects no pods', () => {
+  test('names only an impossible ServiceAccount for a binding that selects no pods', () => {
     const published = { namespace: 'shop', serviceAccountNames: [] };
-    expect(chooseAccounts(published, 'prod.example', [toIds(['app'])])).toEqual(toIds(['letterlock-publisher']));
+    expect(chooseAccounts(published, 'prod.example', [toIds(['app'])])).toEqual(toIds(['publisher..only']));
   });
 });

@@ -10,9 +10,9 @@ import type { LiveBinding } from '../policy/live-binding.ts';
 
 /**
  * The ServiceAccount name that writers encrypt to if a binding only publishes Secrets and selects no pods. An envelope
- * must name a recipient, but being named gives no access unless the binding also lists the ServiceAccount.
+ * must name a recipient. Kubernetes rejects a name with two dots in a row, so no pod can ever have this one.
  */
-const publishedOnlyRecipient = 'letterlock-publisher';
+const publishedOnlyRecipient = 'publisher..only';
 
 /**
  * Returns the SPIFFE ids of the binding's ServiceAccounts that may receive a new version. The result is empty if none

@@ -48,7 +48,7 @@ interface OpenedValues extends Disposable {
 /**
  * Builds the unsigned envelope of a secret's next version, or of a SecretEnvelope, and audits which version it read.
  * @throws 'bad_request' if the keys do not fit the binding, 'denied' for a copy that the binding does not allow,
- * 'unknown_recipient' if none of the binding's ServiceAccounts may receive the result, 'bad_envelope', 'not_found',
+ * 'unknown_recipient' if the binding's pods may not receive the result, 'bad_envelope', 'not_found',
  * 'gone', 'too_large', 'unavailable'
  */
 export async function prepareVersion(
@@ -90,14 +90,24 @@ export async function prepareVersion(
     bindings.trustDomain,
     origins.map(({ recipients }) => recipients),
   );
-  if (rcp.length === 0) throw createNotSharedError();
+  // Do not cut off pods that receive the latest version, or build a version that no pod can receive.
+  const served = latest?.state === 'STORED' ? chooseAccounts(binding, bindings.trustDomain, [latest.recipients]) : [];
+  if (rcp.length === 0 || served.some((id) => !rcp.includes(id))) throw createNotSharedError();
 
   const values = new Map([...carried.map((key) => [key, source.values.get(key)!] as const), ...set]);
   using content = encodeMapContent(values);
   const { to, ...numbering } = await chooseDestination(parts, binding, latest, operation);
   const bnd = `${binding.namespace}/${binding.name}`;
   const { unsigned } = encryptUnsignedEnvelope({
-    header: { kind: 'kv', mode: 'svc', path, bnd, rcp, exp: record.exp, ...numbering },
+    header: {
+      kind: 'kv',
+      mode: 'svc',
+      path,
+      bnd,
+      rcp,
+      exp: carried.length === 0 ? undefined : record.exp,
+      ...numbering,
+    },
     content,
     recipients: [to],
     writerId: caller.id,
@@ -182,10 +192,10 @@ async function openVersion(parts: Parts, record: VersionRecord): Promise<OpenedV
   return ownValues(decodeMapContent(content), record.recipients);
 }
 
-/** Returns the keys of a version, or undefined if the service has no such version or cannot decrypt it. */
+/** Returns the keys that pods have now, or undefined if the service cannot decrypt the latest version. */
 async function readKeys(parts: Parts, record: VersionRecord | undefined): Promise<readonly string[] | undefined> {
-  if (record === undefined || !isForBinding(record.recipients[0])) return undefined;
-  if (getVersionState(record, parts.clock.nowSeconds()).st !== 'STORED') return undefined;
+  if (record === undefined || getVersionState(record, parts.clock.nowSeconds()).st !== 'STORED') return [];
+  if (!isForBinding(record.recipients[0])) return undefined;
   using opened = await openVersion(parts, record);
   return [...opened.values.keys()];
 }
@@ -227,6 +237,6 @@ function createNotSharedError(): ProblemError {
   return new ProblemError('unknown_recipient', {
     reason: 'earlier_values_not_shared',
     detail:
-      "The stored values were written for other ServiceAccounts than the binding now lists. Someone who may create pods in the namespace can add the binding's ServiceAccounts to spec.workload.shareEarlierValuesWith",
+      'The stored values were written before a ServiceAccount was added, so its pods would be left without a value. Someone who may create pods in the namespace can add that ServiceAccount to spec.workload.shareEarlierValuesWith',
   });
 }

@@ -19,6 +19,8 @@ export interface KeyChange {
   /** The keys that the writer supplies. */
   readonly set: readonly string[];
   readonly remove: readonly string[];
+  /** Whether `listed` comes only from a service that is not trusted. It then cannot cause a key to be left out. */
+  readonly isListUnverified?: boolean;
 }
 
 /**
@@ -46,17 +48,24 @@ export function checkKeyChange({ operation, listed, set, remove }: KeyChange): v
 /**
  * Returns the keys of the source version whose values the new version retains.
  * @param source - The keys of the source version.
- * @param readLatestKeys - Returns the keys of the version that is being replaced, or undefined if they are unknown.
+ * @param readLatestKeys - Returns the keys of the version that is being replaced, or undefined if they are unknown. The
+ * list is empty if the secret has no value.
  * @throws 'bad_request' (reason `keys_differ`) if pods would lose a key that the binding lists.
  */
 export async function chooseCarriedKeys(
-  { operation, listed, set, remove }: KeyChange,
+  { operation, listed, set, remove, isListUnverified = false }: KeyChange,
   source: readonly string[],
   readLatestKeys: () => Promise<readonly string[] | undefined>,
 ): Promise<readonly string[]> {
+  const absent = remove.filter((key) => !source.includes(key)).length;
+  if (absent > 0) {
+    throw createKeysError(
+      `The stored version lacks ${absent} of the keys to remove. Its keys are ${source.join(', ')}`,
+    );
+  }
   const isReplacing = (operation === 'rollback' || operation === 'copy') && listed !== undefined;
   const carried = source.filter(
-    (key) => !set.includes(key) && !remove.includes(key) && (!isReplacing || listed.includes(key)),
+    (key) => !set.includes(key) && !remove.includes(key) && (!isReplacing || isListUnverified || listed.includes(key)),
   );
   const missing = isReplacing ? listed.filter((key) => !set.includes(key) && !carried.includes(key)) : [];
   const latest = missing.length === 0 ? [] : await readLatestKeys();
