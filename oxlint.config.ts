@@ -32,6 +32,7 @@ const coreFolders: Readonly<Record<string, Layer>> = {
   envelopes: { modules: [protocol, crypto], folders: ['store'], types: ['policy'] },
   wraps: { ...decisionLayer, folders: ['store', 'audit', 'envelopes'] },
   secrets: { ...decisionLayer, folders: ['store', 'audit', 'envelopes'] },
+  'secret-envelopes': { ...decisionLayer, folders: ['store', 'audit', 'envelopes', 'secrets', 'policy', 'binding'] },
   seal: decisionLayer,
   ca: { ...decisionLayer, modules: [protocol, crypto, '@peculiar/x509', 'reflect-metadata'] },
   workloads: {

@@ -2,6 +2,7 @@
 import { afterAll, describe, expect, test } from '@jest/globals';
 import { applyInitial, GrantRegistry, IdentityRegistry, markInitial } from './identities/index.ts';
 import { ceremonies, prepareCeremony, type Ceremony } from './seal/testing/crash-ceremonies.ts';
+import { prepareEnvelope } from './secret-envelopes/testing/crash-envelopes.ts';
 import { prepareSecret, secretOperations } from './secrets/testing/crash-secrets.ts';
 import { MemoryStore } from './store/memory-store.ts';
 import type { Store } from './store/store.ts';
@@ -49,6 +50,7 @@ const configuredInit: Ceremony = {
 const rows: readonly Row[] = [
   ...wrapOperations.map((each): Row => ({ name: each.name, prepare: (store) => prepareWrap(each, store) })),
   ...secretOperations.map((each): Row => ({ name: each.name, prepare: (store) => prepareSecret(each, store) })),
+  { name: 'storing a SecretEnvelope', prepare: prepareEnvelope },
   ...[...ceremonies, configuredInit].map((each): Row => ({
     name: each.name,
     prepare: (store) => prepareCeremony(each, store),

@@ -7,6 +7,7 @@ export * from './identities/index.ts';
 export * from './seal/index.ts';
 export * from './wraps/index.ts';
 export * from './secrets/index.ts';
+export * from './secret-envelopes/index.ts';
 export * from './injection/index.ts';
 export * from './binding/index.ts';
 export * from './ca/index.ts';

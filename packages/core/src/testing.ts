@@ -32,6 +32,7 @@ export { prepareSecret, secretOperations } from './secrets/testing/crash-secrets
 export { prepareWrap, wrapOperations } from './wraps/testing/crash-wraps.ts';
 export { getVersionEnvelopePath as secretEnvelopePath } from './secrets/secret-record.ts';
 export { path as secretPath, SecretsWorld } from './secrets/testing/secrets-world.ts';
+export { EnvelopeWorld } from './secret-envelopes/testing/envelope-world.ts';
 export { FakeBindings, liveBinding } from './policy/testing/fake-bindings.ts';
 export { FakeTokenReviewer, refusedStatus, reviewedPod, reviewStatus } from './proof/testing/token-reviews.ts';
 export { admitRestrictedV2 } from './injection/testing/restricted-v2.ts';

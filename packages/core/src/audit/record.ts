@@ -73,9 +73,20 @@ export type AuditAct = (typeof auditActs)[number];
  * - `svid`: a pod's certificate.
  * - `svid-token`: a pod's certificate and its application's ServiceAccount token.
  * - `token`: a public key that was registered for a short time with a pod's ServiceAccount token.
+ * - `envelope`: the writer's signature in a SecretEnvelope.
  */
 export type AuditFactor =
-  'proof' | 'mtls' | 'connection' | 'admin' | 'configuration' | 'service' | 'peer' | 'svid' | 'svid-token' | 'token';
+  | 'proof'
+  | 'mtls'
+  | 'connection'
+  | 'admin'
+  | 'configuration'
+  | 'service'
+  | 'peer'
+  | 'svid'
+  | 'svid-token'
+  | 'token'
+  | 'envelope';
 export type AuditListener = 'direct' | 'agent' | 'peer' | 'none';
 /** The way in which the caller's signed proof was bound to the TLS connection. */
 export type ChannelBindingKind = 'exporter' | 'key' | 'none';

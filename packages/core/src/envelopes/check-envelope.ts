@@ -85,7 +85,11 @@ function findHeaderViolation(
  * encrypted to the stolen key. Recipients are looked up by identity instead of by encryption key, because anyone can
  * register someone else's public encryption key as their own.
  */
-async function checkRecipients(read: ReadEnvelope, nowSeconds: number, currentKeyset: CurrentKeyset): Promise<void> {
+export async function checkRecipients(
+  read: ReadEnvelope,
+  nowSeconds: number,
+  currentKeyset: CurrentKeyset,
+): Promise<void> {
   const { rcp, mode } = read.header;
   // In mode `svc` (the service holds the binding's private key), the envelope's first recipient is the binding itself.
   // The recipient identities come after it.

@@ -87,6 +87,11 @@ export class IdentityRegistry implements Directory {
     return this.#cache.get(id) === revoked;
   }
 
+  /** Returns whether an admin has revoked this id. The id need not have registered. */
+  async isRevoked(id: string): Promise<boolean> {
+    return (await this.#loadIdentity(id)) === revoked;
+  }
+
   /** Returns the latest keyset of an active identity. Admins have no keyset. */
   async currentKeyset(id: string): Promise<Keyset | undefined> {
     return (await this.find(id))?.keyset;

@@ -45,6 +45,11 @@ const gauges: Readonly<Record<string, readonly [help: string, read: Read, label?
     'Pods that request agent injection but have no agent container; reported only by the leader replica',
     ({ kubernetes }) => kubernetes?.countPodsWithoutAgent(),
   ],
+  letterlock_secret_envelopes: [
+    'SecretEnvelopes that are current, overwritten, waiting or refused; reported only by the leader replica',
+    ({ kubernetes }) => kubernetes?.countEnvelopes() ?? [],
+    'state',
+  ],
   letterlock_store_keys: ['Number of key-value entries in the store', ({ storage }) => storage.size()],
   letterlock_store_bytes: ["Size of the store's database, in bytes", ({ storage }) => storage.space()?.databaseBytes],
   letterlock_store_used_bytes: [

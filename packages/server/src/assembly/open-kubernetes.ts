@@ -35,6 +35,8 @@ export interface OpenedKubernetes {
   readonly ports: KubernetesPorts;
   /** Counts the pods that request the agent but do not have it. Returns undefined unless this replica is the leader. */
   readonly countPodsWithoutAgent: () => number | undefined;
+  /** Counts the SecretEnvelopes by state. Returns undefined unless this replica is the leader. */
+  readonly countEnvelopes: () => ReturnType<Controller['countEnvelopes']> | undefined;
   /**
    * Returns the results of the last check that the admission policies are enforced. The results are empty unless this
    * replica is the leader.
@@ -131,8 +133,8 @@ export function openKubernetes(parts: ServerParts, api: ApiClient | undefined): 
     isLeading: () => lease.isLeading,
     unsealed: () => {
       const { session } = installation;
-      if (services === undefined || session === undefined) return undefined;
-      return createUnsealedSources(services, session.secrets, session.wraps);
+      if (services === undefined || session?.secretEnvelopes === undefined) return undefined;
+      return createUnsealedSources(services, session.secrets, session.wraps, session.secretEnvelopes);
     },
   });
   const ports: KubernetesPorts = {
@@ -160,6 +162,7 @@ export function openKubernetes(parts: ServerParts, api: ApiClient | undefined): 
   return {
     ports,
     countPodsWithoutAgent: () => (lease.isLeading ? controller.podsWithoutAgent : undefined),
+    countEnvelopes: () => (lease.isLeading ? controller.countEnvelopes() : undefined),
     probeResults: () => policyProbes?.outcomes() ?? new Map(),
     replicaRefused({ attested: { instance: uid, name, image }, reason }) {
       if (reason !== imageReason || name === undefined) return;

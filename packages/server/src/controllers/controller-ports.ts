@@ -5,6 +5,8 @@
 import type {
   InjectionSettings,
   CachedPod,
+  EnvelopeOutcome,
+  EnvelopeRequest,
   ObservedRecords,
   ObservedSecret,
   PublisherScope,
@@ -21,6 +23,8 @@ import type { EventRecorder } from '../kube/events.ts';
 import type { KubernetesObject } from '../kube/kubernetes-object.ts';
 import type { BindingView } from './live-bindings.ts';
 import type { ClaimIndex } from './secret-binding/claim-index.ts';
+import type { CachedEnvelope } from './secret-envelope/cached-envelope.ts';
+import type { EnvelopeIndex } from './secret-envelope/envelope-index.ts';
 import type { ObjectStore } from '../kube/object-store.ts';
 
 /** The operations that the controller can use only while the service is unsealed. */
@@ -50,6 +54,8 @@ export interface UnsealedSources {
     path: string,
     opens: 'Unlimited' | 'Once',
   ) => Promise<Omit<ObservedSecret, 'name'> | undefined>;
+  /** Stores a SecretEnvelope as the next version of its secret, unless it is stored already or must not be stored. */
+  readonly applyEnvelope: (request: EnvelopeRequest) => Promise<EnvelopeOutcome>;
   /** Passes the path of each published secret that was written since the last call to `notify`. */
   readonly consumePublishedWrites: (notify: (path: string) => void) => Promise<void>;
   /**
@@ -108,6 +114,8 @@ export interface ControllerView {
   readonly pods: ObjectStore<CachedPod>;
   readonly recipients: ObjectStore<KubernetesObject>;
   readonly namespaces: ObjectStore<KubernetesObject>;
+  readonly envelopes: ObjectStore<CachedEnvelope>;
+  readonly envelopeIndex: Pick<EnvelopeIndex, 'find'>;
   readonly world: BindingView;
   /** The names of Kubernetes Secrets that bindings claim with `asSecret`. */
   readonly claims: Pick<ClaimIndex, 'find'>;
@@ -125,6 +133,13 @@ export interface ControllerView {
    * @param key - The pod's `namespace/name`.
    */
   readonly queueRecipient: (key: string) => void;
+  /** Queues the SecretBinding with this `namespace/name` for reconciling. */
+  readonly queueBinding: (key: string) => void;
+  /**
+   * Queues the SecretEnvelopes of one secret for reconciling.
+   * @param binding - The binding's `namespace/name`.
+   */
+  readonly queueEnvelopes: (binding: string, secret: string) => void;
 }
 
 /**

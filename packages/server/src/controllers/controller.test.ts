@@ -52,6 +52,7 @@ function start() {
     },
     purge: async ({ namespace, name }) => void purged.push(`${namespace}/${name}`),
     retain: async ({ name, retainSeconds }) => void reported.push(`retain ${name} ${retainSeconds}`),
+    applyEnvelope: () => Promise.reject(new Error('These tests create no envelopes')),
     purgeRetained: async () => [],
     listRetained: async (_, exists) =>
       facts.isRetaining && !exists('db') ? [{ name: 'db', destroyAtSeconds: 1, secrets: [] }] : [],

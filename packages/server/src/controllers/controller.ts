@@ -1,6 +1,7 @@
 /**
- * Watches SecretBindings, pods, SecretRecipients and namespaces, and queues each change for the reconcilers that it
- * affects. The reconcilers are in the subfolders. Every replica watches, but only the leader reconciles.
+ * Watches SecretBindings, SecretEnvelopes, pods, SecretRecipients and namespaces, and queues each change for the
+ * reconcilers that it affects. The reconcilers are in the subfolders. Every replica watches, but only the leader
+ * reconciles.
  * @module
  */
 import { trimPod, WatchFreshness, type CachedPod, type BindingClaim, type SelectingBinding } from '@letterlock/core';
@@ -22,6 +23,15 @@ import { createMissingAgentReconciler, mayNeedAgent } from './missing-agent/miss
 import { createBindingView, hasAgent, type BindingView } from './live-bindings.ts';
 import { PodWaiters } from './pod-lifecycle/pod-waiters.ts';
 import { PodTracker } from './pod-lifecycle/pod-tracker.ts';
+import {
+  envelopeStates,
+  getEnvelopeState,
+  trimEnvelope,
+  type CachedEnvelope,
+  type EnvelopeState,
+} from './secret-envelope/cached-envelope.ts';
+import { EnvelopeIndex, getBindingKey } from './secret-envelope/envelope-index.ts';
+import { createEnvelopeReconciler } from './secret-envelope/envelope-reconciler.ts';
 import { createDeliveryPoll, createRecipientReconciler } from './secret-recipient/recipient-reconciler.ts';
 import { createRetainedPublisher, type RetainedPublisher } from './retained-config-map/retained-reconciler.ts';
 import { createTaskScheduler, type TaskScheduler } from './periodic-tasks.ts';
@@ -30,7 +40,9 @@ import { createTrustReconciler, listNamespacesNeedingTrust } from './trust-confi
 import { WorkQueue } from '../kube/work-queue.ts';
 
 const tickMilliseconds = 100;
-type Kind = 'binding' | 'recipient' | 'trust' | 'retained' | 'left-out' | 'stuck';
+/** A page of this many of the largest envelopes, each with kubectl's copy in an annotation, fits into one response. */
+const envelopesPerPage = 50;
+type Kind = 'binding' | 'envelope' | 'recipient' | 'trust' | 'retained' | 'left-out' | 'stuck';
 
 export class Controller {
   readonly world: BindingView;
@@ -40,6 +52,8 @@ export class Controller {
   readonly #pods: Informer<CachedPod>;
   readonly #recipients: Informer<KubernetesObject>;
   readonly #namespaces: Informer<KubernetesObject>;
+  readonly #envelopes: Informer<CachedEnvelope>;
+  readonly #envelopeIndex = new EnvelopeIndex();
   readonly #observed = new Map<string, SelectingBinding>();
   readonly #claims = new ClaimIndex();
   readonly #podsWithoutAgent = new Set<string>();
@@ -92,6 +106,14 @@ export class Controller {
         for (const kind of ['trust', 'retained']) this.#queue.forget(`${kind} ${metadata.name}`);
       },
     });
+    this.#envelopes = new Informer({
+      ...all(apiVersion, 'secretenvelopes'),
+      isOptional: true,
+      pageSize: envelopesPerPage,
+      transform: trimEnvelope,
+      changed: (envelope, before) => this.#envelopeChanged(envelope, before),
+      gone: (envelope) => this.#envelopeGone(envelope),
+    });
     const { objects: bindings } = this.#bindings;
     const { objects: pods } = this.#pods;
     this.world = createBindingView({
@@ -107,17 +129,22 @@ export class Controller {
       pods,
       recipients: this.#recipients.objects,
       namespaces: this.#namespaces.objects,
+      envelopes: this.#envelopes.objects,
+      envelopeIndex: this.#envelopeIndex,
       world: this.world,
       claims: this.#claims,
       observed: this.#observed,
       podsWithoutAgent: this.#podsWithoutAgent,
       servingSinceSeconds: () => this.#servingSinceSeconds,
       queueRecipient: (key) => this.#enqueue('recipient', key),
+      queueBinding: (key) => this.#enqueue('binding', key),
+      queueEnvelopes: (binding, secret) => this.#queueEnvelopes(binding, secret),
     };
     this.#view = view;
     this.#retained = createRetainedPublisher(view, (namespace) => this.#enqueue('retained', namespace));
     const reconcilers: Readonly<Record<Kind, Reconcile>> = {
       binding: createBindingReconciler(view),
+      envelope: createEnvelopeReconciler(view),
       recipient: createRecipientReconciler(view),
       trust: createTrustReconciler(view),
       retained: this.#retained.reconcile,
@@ -139,7 +166,7 @@ export class Controller {
       this.#enqueue('recipient', getObjectKey(pod));
       this.#queueBindings(pod);
     });
-    const publishing = createPublishingTasks(options, (key) => this.#enqueue('binding', key));
+    const publishing = createPublishingTasks(options, view.queueBinding);
     this.#tasks = createTaskScheduler(
       [deliveryPoll, ...publishing, ...createCleanUpTasks(view, (deleted) => this.#retained.swept(deleted))],
       log,
@@ -158,14 +185,15 @@ export class Controller {
   }
 
   /**
-   * Queues all bindings and pods for reconciling again. Call it after an unseal. It also reports the pods that changed
-   * or were deleted while the service was sealed, so that the certificates of deleted pods can be revoked.
+   * Queues all bindings, envelopes and pods for reconciling again. Call it after an unseal. It also reports the pods
+   * that changed or were deleted while the service was sealed, so that the certificates of deleted pods can be revoked.
    */
   refresh(): void {
     this.#servingSinceSeconds = this.#options.nowSeconds();
     this.#podTracker.requestFullReport();
     this.#pods.listAgain();
     for (const object of this.#bindings.objects.all()) this.#enqueue('binding', getObjectKey(object));
+    for (const envelope of this.#envelopes.objects.all()) this.#enqueue('envelope', getObjectKey(envelope));
     for (const pod of this.#pods.objects.all()) if (hasAgent(pod)) this.#enqueue('recipient', getObjectKey(pod));
     this.trustChanged();
     this.#retained.refresh();
@@ -195,13 +223,19 @@ export class Controller {
     return this.#podsWithoutAgent.size;
   }
 
+  /** Counts the SecretEnvelopes by the state that their statuses report. */
+  countEnvelopes(): readonly (readonly [EnvelopeState, number])[] {
+    const groups = Map.groupBy(this.#envelopes.objects.all(), getEnvelopeState);
+    return envelopeStates.map((state) => [state, groups.get(state)?.length ?? 0]);
+  }
+
   /** Whether all bindings have been listed once. Until then, the webhook cannot tell which bindings select a pod. */
   get hasBindings(): boolean {
     return this.#hasBindings;
   }
 
   get #informers(): readonly Pick<Informer<never>, 'start' | 'stop'>[] {
-    return [this.#bindings, this.#pods, this.#recipients, this.#namespaces, this.#retained.informer];
+    return [this.#bindings, this.#envelopes, this.#pods, this.#recipients, this.#namespaces, this.#retained.informer];
   }
 
   #enqueue(kind: Kind, name: string): void {
@@ -218,6 +252,7 @@ export class Controller {
   #bindingChanged(object: KubernetesObject, before: KubernetesObject | undefined): void {
     if (before?.metadata.generation !== object.metadata.generation) {
       this.#queueRecipients(object);
+      this.#queueEnvelopes(getObjectKey(object));
       this.#claimsChanged(object, this.#claims.put(object));
     }
     this.#enqueue('binding', getObjectKey(object));
@@ -231,7 +266,29 @@ export class Controller {
     this.#queue.forget(`binding ${key}`);
     this.#enqueue('retained', object.metadata.namespace ?? '');
     this.#queueRecipients(object);
+    this.#queueEnvelopes(key);
     this.#claimsChanged(object, this.#claims.delete(object));
+  }
+
+  #envelopeChanged(envelope: CachedEnvelope, before: CachedEnvelope | undefined): void {
+    if (before !== undefined && before.metadata.generation !== envelope.metadata.generation) this.#unindex(before);
+    this.#envelopeIndex.put(envelope);
+    this.#enqueue('envelope', getObjectKey(envelope));
+  }
+
+  #envelopeGone(envelope: CachedEnvelope): void {
+    this.#queue.forget(`envelope ${getObjectKey(envelope)}`);
+    this.#unindex(envelope);
+  }
+
+  /** Removes an envelope from the index, and queues the secret's other envelopes, whose statuses may name this one. */
+  #unindex(envelope: CachedEnvelope): void {
+    this.#envelopeIndex.delete(envelope);
+    this.#queueEnvelopes(getBindingKey(envelope.target), envelope.target.secret);
+  }
+
+  #queueEnvelopes(binding: string, secret?: string): void {
+    for (const envelope of this.#envelopeIndex.find(binding, secret)) this.#enqueue('envelope', getObjectKey(envelope));
   }
 
   /** Queues the bindings that claim the same Secrets as a changed binding, and the pods that wait for a claimed Secret. */

@@ -32,7 +32,7 @@ function sources(states: { readonly secret?: object; readonly wrap?: object } = 
   const wrap = { state: 'OPENED', storedAt: 5, writer: 'w', recipient: 'r', exp: 9 };
   const secrets = { purge: recordAs('secrets'), observe: async () => ({ ...record, ...states.secret }) };
   const wraps = { purge: recordAs('wraps'), observe: async () => ({ ...wrap, ...states.wrap }) };
-  return { calls, sources: createUnsealedSources(services, secrets as never, wraps as never) };
+  return { calls, sources: createUnsealedSources(services, secrets as never, wraps as never, {} as never) };
 }
 
 describe('createUnsealedSources()', () => {

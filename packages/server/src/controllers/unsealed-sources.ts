@@ -3,7 +3,7 @@
  * calling the core package.
  * @module
  */
-import type { RetainedBinding, Secrets, Wraps } from '@letterlock/core';
+import type { RetainedBinding, SecretEnvelopes, Secrets, Wraps } from '@letterlock/core';
 import { formatBindingPath, bindingRoot, trustConfigMap } from '@letterlock/protocol';
 import type { UnsealedSources } from './controller-ports.ts';
 import type { KubernetesServices } from '../session/kubernetes-ports.ts';
@@ -15,6 +15,7 @@ export function createUnsealedSources(
   services: KubernetesServices,
   secrets: SecretsSource,
   wraps: WrapsSource,
+  envelopes: Pick<SecretEnvelopes, 'apply'>,
 ): UnsealedSources {
   const { workloads, tokenWriters, ledger, bindingKeys, keySweeper, retained, authorities, instanceKey } = services;
   const purge = async ({ namespace, name, once }: RetainedBinding): Promise<void> => {
@@ -37,6 +38,7 @@ export function createUnsealedSources(
     purgeRetained: (sweep) => retained.sweep({ ...sweep, purge }),
     listRetained: (namespace, exists) => retained.list(namespace, exists),
     observeSecret: (path, opens) => (opens === 'Once' ? observeWrap(wraps, path) : observeVersion(secrets, path)),
+    applyEnvelope: (request) => envelopes.apply(request),
     consumePublishedWrites: (notify) => secrets.consumePublishedWrites(notify),
     pollPodRecords: () => ledger.refresh(),
     getPodRecords: (uid) => ledger.getRecords(uid),

@@ -17,6 +17,7 @@ import type {
   NonceAuthority,
   OperationLedger,
   SecondFactor,
+  SecretEnvelopes,
   Secrets,
   Store,
   TokenWriters,
@@ -44,6 +45,7 @@ export interface UnsealedServices {
   readonly bindingKeys?: BindingKeys;
   readonly envelopeKeys?: EnvelopeKeys;
   readonly keepers?: Keepers;
+  readonly secretEnvelopes?: SecretEnvelopes;
   readonly secondFactor?: SecondFactor;
   readonly tokenWriters?: TokenWriters;
   /** The workload CAs. Undefined outside Kubernetes, and briefly after an unseal while the CAs are loading. */

@@ -1,12 +1,14 @@
 /**
- * Records Kubernetes events on pods. An event with the same reason is recorded at most once a minute per pod.
+ * Records Kubernetes events. An event with the same reason is recorded at most once a minute per object.
  * @module
  */
 import type { Logger } from 'pino';
 import { buildApiPath, type ApiClient } from './api-client.ts';
 
-/** The pod that an event is about. */
+/** The object that an event is about. */
 export interface EventSubject {
+  /** The object's type. The default is a pod. */
+  readonly resource?: { readonly apiVersion: string; readonly kind: string };
   readonly namespace?: string | undefined;
   readonly name: string;
   readonly uid: string;
@@ -22,7 +24,7 @@ export interface EventText {
 
 export interface EventRecorder {
   /** Sends an event in the background. It never throws or blocks, because losing an event is harmless. */
-  record(pod: EventSubject, text: EventText): void;
+  record(subject: EventSubject, text: EventText): void;
   /** Waits for the events that are still being sent. */
   settle(): Promise<void>;
 }
@@ -34,7 +36,7 @@ const maxMessageCharacters = 1024;
 const maxRemembered = 10_000;
 const maxInFlight = 8;
 /**
- * The number of events that may be sent in a burst. A token bucket of this size limits the event rate across all pods.
+ * The number of events that may be sent in a burst. A token bucket of this size limits the event rate across all objects.
  */
 const burst = 50;
 const refillPerSecond = 5;
@@ -65,7 +67,10 @@ export function createEventRecorder(options: {
   }
 
   return {
-    record({ namespace = '', name, uid }, { type = 'Warning', reason, message }) {
+    record(
+      { namespace = '', name, uid, resource = { apiVersion: 'v1', kind: 'Pod' } },
+      { type = 'Warning', reason, message },
+    ) {
       const nowSeconds = options.nowSeconds();
       if (!isAllowed(`${uid} ${reason}`, nowSeconds)) return;
       const time = new Date(nowSeconds * 1000).toISOString().replace('.000Z', 'Z');
@@ -73,7 +78,7 @@ export function createEventRecorder(options: {
         apiVersion: 'v1',
         kind: 'Event',
         metadata: { generateName: `${name.slice(0, 200)}.`, namespace },
-        involvedObject: { apiVersion: 'v1', kind: 'Pod', namespace, name, uid },
+        involvedObject: { ...resource, namespace, name, uid },
         type,
         reason,
         message: message.slice(0, maxMessageCharacters),

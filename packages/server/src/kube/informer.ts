@@ -45,6 +45,13 @@ export interface InformerOptions<T extends IdentifiedObject> {
    * a watch closes normally.
    */
   readonly seen?: () => void;
+  /** The number of objects in each page of a list. The default of 500 suits objects of up to 64 KiB. */
+  readonly pageSize?: number;
+  /**
+   * Whether the cluster may lack the resource's CRD. The informer then logs that once instead of warning at each retry,
+   * and lists the objects when the CRD appears. The default is false.
+   */
+  readonly isOptional?: boolean;
   /** Waits before a retry. Defaults to a timer that the signal cancels. */
   readonly pause?: (milliseconds: number, signal: AbortSignal) => Promise<void>;
 }
@@ -71,12 +78,14 @@ export class Informer<T extends IdentifiedObject> {
   #failures = 0;
   #isRelistRequested = false;
   /** The page size for lists. It is halved permanently whenever a page exceeds the response size limit. */
-  #pageSize = maxPageSize;
+  #pageSize: number;
+  #isDefinitionMissing = false;
   #currentWatch = new AbortController();
   readonly #synced = Promise.withResolvers<void>();
 
   constructor(options: InformerOptions<T>) {
     this.#options = options;
+    this.#pageSize = options.pageSize ?? maxPageSize;
   }
 
   /** Resolves when all objects have been listed for the first time. */
@@ -232,16 +241,24 @@ export class Informer<T extends IdentifiedObject> {
 
   #markCurrent(): void {
     this.#failures = 0;
+    this.#isDefinitionMissing = false;
     this.#runHandler(() => this.#options.seen?.());
   }
 
   #handleFailure(error: unknown): void {
-    const { log, resource } = this.#options;
+    const { log, resource, isOptional } = this.#options;
+    this.#failures += 1;
+    if (isOptional === true && hasStatus(error, 404)) {
+      if (!this.#isDefinitionMissing)
+        log.info({ resource }, 'The cluster lacks the CRD of this resource; waiting for it');
+      this.#isDefinitionMissing = true;
+      this.#resourceVersion = undefined;
+      return;
+    }
     // List all objects again if the watch cannot resume: either its resource version has expired (HTTP 410), or a
     // response was unreadable and may have contained an event.
     const mustRelist = hasStatus(error, 410) || (error instanceof ApiError && error.reason === 'AnswerUnreadable');
     if (mustRelist) this.#resourceVersion = undefined;
-    this.#failures += 1;
     log.warn(
       { resource, error, failures: this.#failures, listsAgain: mustRelist },
       'A Kubernetes list or watch failed; retrying',

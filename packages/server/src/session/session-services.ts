@@ -8,6 +8,7 @@ import {
   IdentityRegistry,
   Keepers,
   OperationLedger,
+  SecretEnvelopes,
   Secrets,
   Wraps,
   type BindingSupport,
@@ -25,7 +26,7 @@ export interface ServicesOptions {
   readonly config: Pick<Config, 'x509Authorities' | 'quotas'>;
   readonly storage: Pick<OpenedStore, 'store' | 'tombstoneSeconds'>;
   readonly clock: Clock;
-  readonly installation: Pick<Installation, 'admins'>;
+  readonly installation: Pick<Installation, 'admins' | 'requireAcknowledgedShares'>;
 }
 
 /**
@@ -77,6 +78,16 @@ export function createServices(
     bindingKeys,
     envelopeKeys: workloads.envelopeKeys,
     keepers,
+    secretEnvelopes: new SecretEnvelopes({
+      ...common,
+      instanceKey,
+      bindings,
+      support: workloads.support,
+      secrets,
+      identities,
+      ensureBindingKey: (namespace, name) => bindingKeys.ensure(namespace, name),
+      requireAcknowledgedShares: () => installation.requireAcknowledgedShares(),
+    }),
     secondFactor,
     tokenWriters,
     get authorities() {

@@ -107,10 +107,16 @@ export function createBindingReconciler(view: ControllerView): Reconcile {
 
   /**
    * Caches a binding's observed state. If that state has changed, this function also queues the SecretRecipients of the
-   * binding's pods, because a SecretRecipient's status depends on the binding's state.
+   * binding's pods, because a SecretRecipient's status depends on the binding's state. If a secret has a different
+   * version, it queues that secret's envelopes, whose statuses say whether they hold the latest version.
    */
   function remember(key: string, now: SelectingBinding, pods: readonly CachedPod[]): void {
-    const hasChanged = !isSame(observed.get(key), now);
+    const before = observed.get(key);
+    const hasChanged = !isSame(before, now);
+    for (const { name, version, gone } of hasChanged ? (now.secrets ?? []) : []) {
+      const former = before?.secrets?.find((each) => each.name === name);
+      if (former?.version !== version || former?.gone !== gone) view.queueEnvelopes(key, name);
+    }
     observed.set(key, now);
     if (hasChanged) for (const pod of pods) view.queueRecipient(getObjectKey(pod));
   }
