@@ -5,7 +5,6 @@
  * @module
  */
 import {
-  createIntegrityError,
   decodeMapContent,
   encodeMapContent,
   encryptUnsignedEnvelope,
@@ -163,7 +162,10 @@ async function openChanges(
   if (keyset === undefined) throw new ProblemError('denied', { reason: 'writer_not_registered' });
   verifyEnvelope(read, keyset.sig);
   try {
-    const opened = await decryptForService(readStoredEnvelope(canonicalBytes(changes)), parts.bindings, { recipients });
+    const opened = await decryptForService(readStoredEnvelope(canonicalBytes(changes)), parts.bindings, {
+      envelopeHash: read.eh,
+      recipients,
+    });
     using content = opened.content;
     return ownValues(decodeMapContent(content), recipients);
   } catch (cause) {
@@ -188,7 +190,6 @@ async function openVersion(parts: Parts, record: VersionRecord): Promise<OpenedV
   }
   const opened = await decryptForService(stored, parts.bindings, record);
   using content = opened.content;
-  if (opened.envelopeHash !== record.envelopeHash) throw createIntegrityError();
   return ownValues(decodeMapContent(content), record.recipients);
 }
 
