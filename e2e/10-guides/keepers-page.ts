@@ -1,9 +1,8 @@
 /** Runs the keepers guide as a user who is an admin of two namespaces and has no other permissions. @module */
 import { readBlocks } from '../guide/read-blocks.ts';
 import { namespaceObject } from '../run/installation.ts';
-import { withService } from '../run/keepers.ts';
 import { createNamespaceAdmin } from '../run/namespace-admin.ts';
-import { imageVariables, pageSeconds, pagesNamespace, runBlocks } from '../run/pages.ts';
+import { imageVariables, pageSeconds, runBlocks } from '../run/pages.ts';
 import type { Step } from '../run/story.ts';
 
 const account = 'team-admin';
@@ -17,8 +16,6 @@ export const keepersPage: Step = {
     const { stdout } = world.tryKubectl('auth can-i list statefulsets -A', { variables: { KUBECONFIG } });
     if (stdout.trim() !== 'no') throw new Error(`The user has cluster-wide permissions: can-i says ${stdout}`);
     const images = await imageVariables(world);
-    await withService(world, pagesNamespace, (service) =>
-      runBlocks(world, readBlocks('docs/how-to/set-up-keepers.md'), { ...images, ...service, KUBECONFIG }),
-    );
+    runBlocks(world, readBlocks('docs/how-to/set-up-keepers.md'), { ...images, KUBECONFIG });
   },
 };

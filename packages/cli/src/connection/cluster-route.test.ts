@@ -107,10 +107,11 @@ describe('openClusterRoute()', () => {
   test('forwards the same local port again when kubectl exits', async () => {
     using home = createHome();
     const { open, forwards } = setUp(home);
-    using _route = await open();
+    using route = await open();
     [...forwards][0]?.stop();
     await new Promise((resolve) => setTimeout(resolve, 0));
     expect([...forwards]).toMatchObject([{ asked: genuine.port }]);
+    expect(route.service.parts).toMatchObject([{ shown: `127.0.0.1:${genuine.port}` }]);
   });
 
   test('waits for a restarted server to publish its key', async () => {

@@ -20,8 +20,9 @@ import { readKeyFile } from '../files/key-file.ts';
 import { isPipePath } from '../errors/displayable-values.ts';
 import { isCardUri } from '../pkcs11/pkcs11-uri.ts';
 import { confirm } from '../terminal/prompt.ts';
+import type { ClusterChoice } from '../kubernetes/kubectl.ts';
 import type { NamespaceChoice } from '../kubernetes/namespace.ts';
-import { openRoute, type Route } from './route.ts';
+import { hasCluster, openRoute, type Route } from './route.ts';
 import { findPinnedServer, readService, type Service } from './service.ts';
 import { isIdentityId } from '../state/known-identities.ts';
 import { storeOrWarn } from '../state/own-folder.ts';
@@ -307,15 +308,21 @@ function showWarning(context: Context, { code, message }: Warning): void {
 /**
  * Returns the expected service fingerprint for commands that verify offline: the value of `--trust`, or the fingerprint
  * that is pinned for the selected address.
+ * @param cluster - The cluster whose service's fingerprint is returned if no address is configured.
  * @throws A usage error if `--trust` is not given and the address is not pinned.
  */
-export async function resolveExpectedFingerprint(context: Context): Promise<string> {
+export async function resolveExpectedFingerprint(context: Context, cluster?: ClusterChoice): Promise<string> {
   const { trust, addresses } = await context.settings();
   if (trust !== undefined) {
     checkFingerprint(trust);
     return trust;
   }
-  if (addresses.length === 0 && context.knownServers.remembered().length === 0) {
+  const isUnconfigured = addresses.length === 0 && context.knownServers.remembered().length === 0;
+  if (cluster !== undefined && (!isUnconfigured || (await hasCluster(context, cluster)))) {
+    using route = await openRoute(context, cluster);
+    if (route.cluster !== undefined) return await resolveRouteFingerprint(context, route);
+  }
+  if (isUnconfigured) {
     throw createUsageError(
       'Cannot verify: no fingerprint is given',
       "give the service's fingerprint with --trust, or use --address to name a service whose fingerprint is already pinned",

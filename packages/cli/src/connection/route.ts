@@ -50,7 +50,7 @@ async function openAddressRoute(context: Context): Promise<Route> {
 }
 
 /** Checks whether kubectl has a cluster to talk to. Without one, it would send its requests to localhost. */
-async function hasCluster({ environment, isKubectlPlugin }: Context, choice: NamespaceChoice): Promise<boolean> {
+export async function hasCluster({ environment, isKubectlPlugin }: Context, choice: NamespaceChoice): Promise<boolean> {
   // A missing file or context that the user has named must produce kubectl's error, not another service.
   if (hasKubeconfig(choice, environment) || (choice.kubeconfig ?? choice.context) !== undefined) return true;
   if (isKubectlPlugin && environment['KUBERNETES_SERVICE_HOST'] !== undefined) return true;

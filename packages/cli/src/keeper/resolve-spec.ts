@@ -86,7 +86,7 @@ export async function resolveSpec(
 }> {
   const replicas = parseReplicas(options.replicas ?? '1');
   const digests = checkDigests(options.agentImage ?? []);
-  const trust = await resolveExpectedFingerprint(context);
+  const trust = await resolveExpectedFingerprint(context, { kubeconfig: options.kubeconfig, context: options.context });
   const kubectl = createKubectl(options);
   const installation = await readInstallation(kubectl, options.serviceNamespace);
   const deployed = await readDeployedKeeper(kubectl, placement);

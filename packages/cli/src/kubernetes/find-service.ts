@@ -27,7 +27,8 @@ export interface ClusterService {
   readonly pinnedFingerprint: string | undefined;
 }
 
-interface ClusterRole {
+interface ClusterObject {
+  readonly data?: Readonly<Record<string, string>>;
   readonly metadata?: { readonly uid?: string; readonly annotations?: Readonly<Record<string, string>> };
 }
 
@@ -51,7 +52,7 @@ export async function findService(kubectl: Kubectl): Promise<ClusterService> {
       `check that Letterlock is installed in this cluster; if it is, ${accessAdvice}`,
     );
   if (!isOk) throw createReadError(`the ClusterRole ${roleName}`, stderr);
-  const { uid, annotations = {} } = parseJson<ClusterRole>(stdout)?.metadata ?? {};
+  const { uid, annotations = {} } = parseObject(stdout)?.metadata ?? {};
   const namespace = annotations['letterlock.dev/namespace'] ?? '';
   const replicas = annotations['letterlock.dev/replicas'] ?? '';
   if (uid === undefined || !isDnsLabel(namespace) || !/^\d{1,2}$/.test(replicas))
@@ -93,7 +94,7 @@ export async function readFingerprint(kubectl: Kubectl, service: ClusterService)
       accessAdvice,
     );
   }
-  const jwk = parseJson<{ readonly data?: Readonly<Record<string, string>> }>(stdout)?.data?.[instanceKey];
+  const jwk = parseObject(stdout)?.data?.[instanceKey];
   try {
     return importVerifyingKey(JSON.parse(jwk ?? '')).thumbprint;
   } catch {
@@ -106,9 +107,9 @@ export function isDeniedByRbac(stderr: string): boolean {
   return /cannot \w+ resource/.test(stderr) && !stderr.includes('"system:anonymous"');
 }
 
-function parseJson<T>(text: string): T | undefined {
+function parseObject(text: string): ClusterObject | undefined {
   try {
-    return JSON.parse(text) as T;
+    return JSON.parse(text) as ClusterObject;
   } catch {
     return undefined;
   }

@@ -6,6 +6,7 @@
 import { parse } from 'yaml';
 import { CommandError, createUsageError } from '../errors/exit-status.ts';
 import type { OptionSpecs } from '../program/command.ts';
+import { findService } from './find-service.ts';
 import { list, read, unlessDenied, type Kubectl } from './kubectl.ts';
 import { serverName, type StatefulSet } from './objects.ts';
 
@@ -42,7 +43,7 @@ interface ConfigMap {
  */
 export async function readInstallation(kubectl: Kubectl, serviceNamespace?: string): Promise<Installation> {
   const server = await findServer(kubectl, serviceNamespace);
-  const namespace = server?.metadata.namespace ?? serviceNamespace ?? defaultNamespace;
+  const namespace = server?.metadata.namespace ?? serviceNamespace ?? (await findNamespace(kubectl));
   const readData = async (name: string): Promise<ConfigMap['data']> =>
     (await unlessDenied(read<ConfigMap>(kubectl, ['configmap', name, '-n', namespace])))?.data;
   const published = await readData(publishedName);
@@ -61,6 +62,11 @@ export async function readInstallation(kubectl: Kubectl, serviceNamespace?: stri
     isOpenShift: published?.['openShift'] === 'true',
     isPublished: published !== undefined,
   };
+}
+
+/** Returns the namespace that the chart names, or the default namespace if the user cannot find out. */
+async function findNamespace(kubectl: Kubectl): Promise<string> {
+  return (await findService(kubectl).catch(() => undefined))?.namespace ?? defaultNamespace;
 }
 
 /** Returns the server's StatefulSet, or undefined if the user may not list StatefulSets. */

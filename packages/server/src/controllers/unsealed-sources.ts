@@ -8,7 +8,7 @@ import { formatBindingPath, bindingRoot, trustConfigMap } from '@letterlock/prot
 import type { UnsealedSources } from './controller-ports.ts';
 import type { KubernetesServices } from '../session/kubernetes-ports.ts';
 
-type SecretsSource = Pick<Secrets, 'observe' | 'purge' | 'neededKeys' | 'consumePublishedWrites'>;
+type SecretsSource = Pick<Secrets, 'observe' | 'observeBelow' | 'purge' | 'neededKeys' | 'consumePublishedWrites'>;
 type WrapsSource = Pick<Wraps, 'observe' | 'purge' | 'neededKeys'>;
 
 export function createUnsealedSources(
@@ -36,7 +36,7 @@ export function createUnsealedSources(
     retain: (binding) => retained.record(binding),
     sweepKeys: () => keySweeper.step([secrets, wraps]),
     purgeRetained: (sweep) => retained.sweep({ ...sweep, purge }),
-    listRetained: (namespace, exists) => retained.list(namespace, exists),
+    listRetained: (namespace, exists) => retained.list(namespace, exists, secrets),
     observeSecret: (path, opens) => (opens === 'Once' ? observeWrap(wraps, path) : observeVersion(secrets, path)),
     applyEnvelope: (request) => envelopes.apply(request),
     consumePublishedWrites: (notify) => secrets.consumePublishedWrites(notify),

@@ -112,7 +112,7 @@ describe('RetainedBindings', () => {
 });
 
 describe('RetainedBindings.list()', () => {
-  const list = (isThere = false, namespace = 'shop') => retained.list(namespace, () => isThere);
+  const list = (isThere = false, namespace = 'shop') => retained.list(namespace, () => isThere, world.secrets);
 
   test('lists the latest versions of a deleted binding, with the time at which a sweep destroys them', async () => {
     await retained.record(binding);
@@ -142,7 +142,7 @@ describe('RetainedBindings.list()', () => {
   test('does not start the retention period of a binding that is recreated during the listing', async () => {
     await retained.record(binding);
     let checks = 0;
-    await retained.list('shop', () => (checks += 1) > 1);
+    await retained.list('shop', () => (checks += 1) > 1, world.secrets);
     world.clock.advance(30 * day);
     await expect(sweep(false)).resolves.toEqual([]);
   });

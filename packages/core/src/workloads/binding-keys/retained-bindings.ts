@@ -5,7 +5,6 @@
  * @module
  */
 import { array, bindingRoot, integer, object, optional, seconds, text } from '@letterlock/protocol';
-import { listLatestVersions } from '../../secrets/index.ts';
 import { RecordKind, type Clock, type EncryptedStore, type Found } from '../../store/index.ts';
 
 /** The settings of a binding that are needed to retain and later purge its secrets after the binding is deleted. */
@@ -33,6 +32,16 @@ export interface RetainedValues {
     readonly version: number;
     readonly isKeyHeldByService: boolean;
   }[];
+}
+
+/** Lists the latest version of each secret directly below a path. `Secrets` implements it. */
+interface LatestVersions {
+  observeBelow(parent: string): AsyncIterable<{
+    readonly path: string;
+    readonly ver: number;
+    readonly state: string;
+    readonly slotKeyId?: string | undefined;
+  }>;
 }
 
 export interface RetainedBindingsOptions extends EncryptedStore {
@@ -154,7 +163,11 @@ export class RetainedBindings {
    * @param exists - As in `RetentionSweep`, for a binding in this namespace.
    * @throws 'unavailable'
    */
-  async list(namespace: string, exists: (name: string) => boolean): Promise<readonly RetainedValues[]> {
+  async list(
+    namespace: string,
+    exists: (name: string) => boolean,
+    source: LatestVersions,
+  ): Promise<readonly RetainedValues[]> {
     const now = this.#options.clock.certainSeconds();
     const listed: RetainedValues[] = [];
     for await (const found of records.every(this.#options, namespace)) {
@@ -162,16 +175,16 @@ export class RetainedBindings {
       if (exists(name) || retain === 0) continue;
       const isStarting = gone === undefined && now !== undefined;
       const since = isStarting ? await this.#startRetention(found, now, () => exists(name)) : gone;
-      const secrets = await this.#listSecrets([bindingRoot, namespace, name].join('/'));
+      const secrets = await this.#listSecrets(source, [bindingRoot, namespace, name].join('/'));
       if (secrets.length > 0 && !exists(name))
         listed.push({ name, destroyAtSeconds: since === undefined ? undefined : since + retain, secrets });
     }
     return listed;
   }
 
-  async #listSecrets(parent: string): Promise<RetainedValues['secrets']> {
+  async #listSecrets(source: LatestVersions, parent: string): Promise<RetainedValues['secrets']> {
     const secrets: RetainedValues['secrets'][number][] = [];
-    for await (const { path, ver, state, slotKeyId } of listLatestVersions(this.#options, parent)) {
+    for await (const { path, ver, state, slotKeyId } of source.observeBelow(parent)) {
       if (state !== 'STORED') continue;
       secrets.push({ name: path.slice(parent.length + 1), version: ver, isKeyHeldByService: slotKeyId !== undefined });
     }
