@@ -16,10 +16,11 @@ const choose = (known: Known): ReturnType<typeof chooseHolders> =>
   });
 const found = (binding: Partial<ClusterBinding>): BindingLookup => ({
   outcome: 'found',
-  binding: { keyHeldBy: 'Pod', holders: ['a', 'b'], onceSecrets: [], ...binding },
+  binding: { keyHeldBy: 'Pod', holders: ['a', 'b'], onceSecrets: [], spec: { keyHeldBy: 'Pod' }, ...binding },
 });
 const failed: BindingLookup = { outcome: 'failed', reason: 'kubectl timed out' };
 const noAccess: BindingLookup = { outcome: 'no-access', reason: 'it is forbidden' };
+const recipients = [{ name: 'rita', thumbprint: 'r' }];
 const heldByService = found({ keyHeldBy: 'Service', holders: [] });
 
 describe('chooseHolders()', () => {
@@ -47,6 +48,22 @@ describe('chooseHolders()', () => {
       keyHeldBy: 'Pod',
       ids: ['a'],
       warning: 'c cannot read this version',
+    },
+    {
+      name: 'adds a new recipient of a binding with keepers to the remembered holders, with a warning',
+      known: { remembered: ['a'], lookup: found({ holders: ['a', 'b', 'r'], spec: { keyHeldBy: 'Pod', recipients } }) },
+      keyHeldBy: 'Pod',
+      ids: ['a', 'r'],
+      warning: 'has a new recipient',
+    },
+    {
+      name: 'adds no new reader to the remembered holders',
+      known: {
+        remembered: ['a'],
+        lookup: found({ keyHeldBy: 'Reader', holders: ['a', 'r'], spec: { keyHeldBy: 'Reader', recipients } }),
+      },
+      keyHeldBy: 'Reader',
+      ids: ['a'],
     },
     {
       name: 'keeps remembered holders when a cluster shows keyHeldBy: Service',

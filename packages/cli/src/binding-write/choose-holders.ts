@@ -4,7 +4,7 @@
  * @module
  */
 import type { BindingSecretName } from '@letterlock/client';
-import type { KeyHolder } from '@letterlock/protocol';
+import { keyHolders, type KeyHolder } from '@letterlock/protocol';
 import { CommandError, createUsageError } from '../errors/exit-status.ts';
 import type { BindingLookup, ClusterBinding } from './look-up-binding.ts';
 
@@ -76,16 +76,53 @@ export function chooseHolders(known: WriterKnowledge): ChosenHolders {
   );
 }
 
-function chooseWithBinding(known: WriterKnowledge, { keyHeldBy, holders, onceSecrets }: ClusterBinding): ChosenHolders {
+/**
+ * Parses the value of `--key-held-by`.
+ * @throws A usage error if the value is unknown, or contradicts `--to` or `--wait-for-pods`.
+ */
+export function parseKeyHeldBy(options: {
+  readonly keyHeldBy?: string | undefined;
+  readonly to?: readonly string[] | undefined;
+  readonly waitForPods?: boolean;
+}): KeyHolder | undefined {
+  const { keyHeldBy, to, waitForPods = false } = options;
+  if (keyHeldBy === undefined) return undefined;
+  const stated = keyHolders.find((each) => each.toLowerCase() === keyHeldBy.toLowerCase());
+  if (stated === undefined)
+    throw createUsageError(
+      `Cannot use --key-held-by: expected one of ${keyHolders.join(', ')}`,
+      'use the value of spec.keyHeldBy in the SecretBinding',
+    );
+  if (stated === 'Service' && to !== undefined)
+    throw createUsageError(
+      'Cannot write: --to cannot be combined with "--key-held-by Service"',
+      'leave out one of them',
+    );
+  if (stated !== 'Pod' && waitForPods)
+    throw createUsageError(
+      `Cannot write: --wait-for-pods cannot be combined with "--key-held-by ${stated}"`,
+      'leave out one of them',
+    );
+  return stated;
+}
+
+/** Throws an integrity error if `--key-held-by` contradicts the binding in the cluster. */
+export function requireStatedHolder(place: BindingSecretName, stated: KeyHolder | undefined, actual: KeyHolder): void {
+  if (stated === undefined || stated === actual) return;
+  throw new CommandError(
+    'integrity',
+    `Cannot continue: you expect keyHeldBy: ${stated}, but ${formatBindingName(place)} has keyHeldBy: ${actual} in the cluster`,
+    'correct --key-held-by, or choose the right cluster with --context',
+  );
+}
+
+function chooseWithBinding(
+  known: WriterKnowledge,
+  { keyHeldBy, holders, onceSecrets, spec }: ClusterBinding,
+): ChosenHolders {
   const { place, stated, remembered, waitsForPods } = known;
   const name = formatBindingName(place);
-  if (stated !== undefined && stated !== keyHeldBy) {
-    throw new CommandError(
-      'integrity',
-      `Cannot write: you expect keyHeldBy: ${stated}, but ${name} has keyHeldBy: ${keyHeldBy} in the cluster`,
-      'correct --key-held-by, or choose the right cluster with --context',
-    );
-  }
+  requireStatedHolder(place, stated, keyHeldBy);
   if (keyHeldBy === 'Service') {
     // The binding says that the service holds the key, but this user's previous write was for keepers or readers.
     // kubectl may be pointing at another cluster that has a binding of the same name. So continue to encrypt for the
@@ -116,7 +153,21 @@ function chooseWithBinding(known: WriterKnowledge, { keyHeldBy, holders, onceSec
       (id) =>
         `${id} cannot read this version: the binding ${name} does not list this key as a keeper or reader any more.`,
     );
-  return { keyHeldBy, ids, source: 'cluster', warnings };
+  // The recipients of a binding with keepers are the exception, because only someone who may create pods can add them.
+  const recipients = keyHeldBy === 'Pod' ? (spec.recipients ?? []) : [];
+  const added = recipients.filter(({ thumbprint }) => !ids.includes(thumbprint));
+  return {
+    keyHeldBy,
+    ids: [...new Set([...ids, ...added.map(({ thumbprint }) => thumbprint)])],
+    source: 'cluster',
+    warnings: [
+      ...warnings,
+      ...added.map(
+        (each) =>
+          `${name} has a new recipient, ${each.name} (${each.thumbprint}). Your writes of whole secrets now include it.`,
+      ),
+    ],
+  };
 }
 
 const formatBindingName = ({ namespace, binding }: BindingSecretName): string => `${namespace}/${binding}`;

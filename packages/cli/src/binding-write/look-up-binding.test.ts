@@ -4,14 +4,15 @@ import { classifyKubectlFailure, lookUpBinding, lookUpInPod, parseKubectlOutput 
 
 const place = { namespace: 'shop', binding: 'orders' };
 const id = `${'A'.repeat(42)}E`;
-const json = JSON.stringify({
-  spec: {
+const recipient = `${'B'.repeat(42)}E`;
+const spec = {
     keyHeldBy: 'Pod',
     keepers: [{ thumbprint: id }],
+    recipients: [{ thumbprint: recipient }],
     secrets: [{ name: 'db' }, { name: 'token', opens: 'Once' }],
-  },
-});
-const found = { outcome: 'found', binding: { keyHeldBy: 'Pod', holders: [id], onceSecrets: ['token'] } };
+};
+const json = JSON.stringify({ spec });
+const found = { outcome: 'found', binding: { keyHeldBy: 'Pod', holders: [id, recipient], onceSecrets: ['token'], spec } };
 const missingKubectl: Kubectl = () => Promise.reject(new Error('not installed'));
 const forbidden = (user: string): string =>
   `Error from server (Forbidden): secretbindings.letterlock.dev "orders" is forbidden: User "${user}" cannot get resource "secretbindings" in API group "letterlock.dev" in the namespace "shop"\n`;

@@ -10,14 +10,16 @@ import { CommandError } from '../errors/exit-status.ts';
 import { isInPod, openApiServer } from '../keeper/api-server.ts';
 import { hasKubeconfig, createKubectl, type ClusterChoice, type Kubectl } from '../kubernetes/kubectl.ts';
 import { isIdentityId } from '../state/known-identities.ts';
+import { listReaders, type BindingSpec } from './binding-object.ts';
 
 /** The parts of a SecretBinding that decide whom a writer encrypts to. */
 export interface ClusterBinding {
   readonly keyHeldBy: KeyHolder;
-  /** The ids of the binding's keepers or readers. */
+  /** The ids of the keepers and recipients that a writer encrypts to. With `keyHeldBy: Service`, there are none. */
   readonly holders: readonly string[];
   /** The names of the binding's one-time secrets (`opens: Once`). */
   readonly onceSecrets: readonly string[];
+  readonly spec: BindingSpec;
 }
 
 export type BindingLookup =
@@ -102,27 +104,18 @@ export function classifyKubectlFailure(stderr: string): BindingLookup {
   return { outcome: 'failed', reason: lastLine === '' ? 'kubectl timed out' : `kubectl failed (${lastLine})` };
 }
 
-interface BindingJson {
-  readonly spec: {
-    readonly keyHeldBy?: string;
-    readonly keepers?: readonly { readonly thumbprint: string }[];
-    readonly recipients?: readonly { readonly thumbprint: string }[];
-    readonly secrets?: readonly { readonly name: string; readonly opens?: string }[];
-  };
-}
-
 /**
  * Parses the JSON of a SecretBinding, or returns undefined if the JSON is anything else. `keyHeldBy` is required,
  * because the API server always fills it in.
  */
 function parseBinding(json: string): ClusterBinding | undefined {
   try {
-    const { spec } = JSON.parse(json) as BindingJson;
+    const { spec } = JSON.parse(json) as { readonly spec: BindingSpec };
     const keyHeldBy = keyHolders.find((each) => each === spec.keyHeldBy);
-    const holders = ((keyHeldBy === 'Pod' ? spec.keepers : spec.recipients) ?? []).map(({ thumbprint }) => thumbprint);
+    const holders = keyHeldBy === 'Service' ? [] : listReaders(spec);
     if (keyHeldBy === undefined || !holders.every((id) => isIdentityId(id))) return undefined;
     const onceSecrets = (spec.secrets ?? []).filter(({ opens }) => opens === 'Once').map(({ name }) => name);
-    return { keyHeldBy, holders, onceSecrets };
+    return { keyHeldBy, holders, onceSecrets, spec };
   } catch {
     return undefined;
   }

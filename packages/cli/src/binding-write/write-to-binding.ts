@@ -1,11 +1,13 @@
 /** Writes a secret of a SecretBinding for `letterlock secret write --binding`. @module */
 import { createIdentity, type BindingSecretName, type WrittenBindingSecret } from '@letterlock/client';
-import { isProblemError, keyHolders, limits, type KeyHolder } from '@letterlock/protocol';
+import { isProblemError, limits, type KeyHolder } from '@letterlock/protocol';
 import { noteTransient, runOrWarn } from '../errors/after-success.ts';
 import { registerByBinding } from '../secrets/binding-names.ts';
 import { connect, type Connected } from '../connection/connect.ts';
+import { readOrCreateIdentity } from '../connection/default-key.ts';
 import type { Context } from '../program/context.ts';
-import { CommandError, explainProblem, createUsageError } from '../errors/exit-status.ts';
+import { CommandError, explainProblem } from '../errors/exit-status.ts';
+import { suggest } from '../errors/suggested-commands.ts';
 import { readTextFile } from '../files/read-file.ts';
 import { chooseWitness, type WitnessChoice } from '../keeper/choose-witness.ts';
 import { keepBindings } from '../keeper/keep-bindings.ts';
@@ -13,7 +15,9 @@ import { formatNameAndId } from '../identities/other-identities.ts';
 import { explainSecretRefusal } from '../wraps/refusals.ts';
 import { eraseValues, readSecretValues } from '../secrets/secret-values.ts';
 import { formatDuration, formatTime } from '../terminal/time-text.ts';
-import { chooseHolders, type ChosenHolders } from './choose-holders.ts';
+import { suggestWriter } from '../binding-change/suggest-patch.ts';
+import { listsWriter, type BindingSpec } from './binding-object.ts';
+import { chooseHolders, parseKeyHeldBy, type ChosenHolders } from './choose-holders.ts';
 import { explainHolders, warnOfLeftOut, warnOfStoppedKeepers } from './explain-holders.ts';
 import { lookUpBinding, type BindingLookup } from './look-up-binding.ts';
 import { warnOfVariables } from './warn-of-variables.ts';
@@ -21,6 +25,7 @@ import { waitForPod } from './wait-for-pod.ts';
 
 type BindingWriteOptions = WitnessChoice &
   Parameters<typeof readSecretValues>[1] & {
+    readonly namespace: string | undefined;
     readonly to: readonly string[] | undefined;
     readonly keyHeldBy: string | undefined;
     readonly writerToken: string | undefined;
@@ -46,17 +51,24 @@ export async function writeToBinding(
   try {
     const token =
       writerToken === undefined ? undefined : readTextFile(writerToken, limits.tokenBytes, 'the token').trim();
-    using connected = await connect(context, token === undefined ? undefined : createIdentity());
+    const own = token === undefined ? await readOrCreateIdentity(context) : createIdentity();
+    using connected = await connect(context, own, { cluster: options });
     const { client, identity } = connected;
-    const explain = (error: unknown): unknown =>
-      explainWriting(context, place, token === undefined ? identity.id : undefined, error);
+    const explain = async (error: unknown): Promise<unknown> => {
+      const id = token === undefined ? identity.id : undefined;
+      // The command that adds a writer depends on the entries that the binding already has.
+      const isUnlisted = id !== undefined && isProblemError(error) && error.code === 'denied';
+      const lookup = isUnlisted ? await lookUpBinding(place, options, context) : undefined;
+      const spec = lookup?.outcome === 'found' ? lookup.binding.spec : undefined;
+      return explainWriting(context, place, { id, spec }, error);
+    };
     const witness = options.waitForPods ? await chooseWitness(context, options, options.agentImage) : undefined;
     const registering: Promise<unknown> =
       token === undefined
         ? registerByBinding(context, connected, place)
         : client.registerTokenWriter(token, { signal });
-    await context.progress('Connecting', registering).catch((error: unknown) => {
-      throw explain(error);
+    await context.progress('Connecting', registering).catch(async (error: unknown) => {
+      throw await explain(error);
     });
     const holders = await establishHolders(context, connected, place, { ...options, named, stated });
     const store = async (): Promise<WrittenBindingSecret> => {
@@ -64,8 +76,8 @@ export async function writeToBinding(
       const { ids: to, keyHeldBy } = holders;
       return client.writeBindingSecret({ ...place, ...target, to, keyHeldBy, values, ver, signal });
     };
-    const written = await context.progress('Storing', store()).catch((error: unknown) => {
-      throw explainHolders(place, holders, error) ?? explain(error);
+    const written = await context.progress('Storing', store()).catch(async (error: unknown) => {
+      throw explainHolders(place, holders, error) ?? (await explain(error));
     });
     showWritten(context, place, written, [...values.keys()]);
     warnOfLeftOut(context, place, written.leftOut);
@@ -83,27 +95,6 @@ export async function writeToBinding(
   } finally {
     eraseValues(values);
   }
-}
-
-function parseKeyHeldBy({ keyHeldBy, to, waitForPods }: BindingWriteOptions): KeyHolder | undefined {
-  if (keyHeldBy === undefined) return undefined;
-  const stated = keyHolders.find((each) => each.toLowerCase() === keyHeldBy.toLowerCase());
-  if (stated === undefined)
-    throw createUsageError(
-      `Cannot use --key-held-by: expected one of ${keyHolders.join(', ')}`,
-      'use the value of spec.keyHeldBy in the SecretBinding',
-    );
-  if (stated === 'Service' && to !== undefined)
-    throw createUsageError(
-      'Cannot write: --to cannot be combined with "--key-held-by Service"',
-      'leave out one of them',
-    );
-  if (stated !== 'Pod' && waitForPods)
-    throw createUsageError(
-      `Cannot write: --wait-for-pods cannot be combined with "--key-held-by ${stated}"`,
-      'leave out one of them',
-    );
-  return stated;
 }
 
 /**
@@ -131,7 +122,8 @@ async function establishHolders(
   return holders;
 }
 
-function rememberHolders(
+/** Records the keepers or readers of a write, so that later writes do not silently gain or lose any. */
+export function rememberHolders(
   { knownBindings }: Context,
   { fingerprint }: Connected,
   { namespace, binding }: BindingSecretName,
@@ -142,34 +134,46 @@ function rememberHolders(
   else if (keyHeldBy === 'Service') knownBindings.forget(fingerprint, name);
 }
 
-function showWritten(
+/**
+ * Prints a version that was written.
+ * @param origin - The version whose values it carries, and the name of that version's secret if it is another one.
+ */
+export function showWritten(
   context: Context,
   { namespace, binding, secret }: BindingSecretName,
   { path, ver, recipients, receipt, header, opensOnce }: WrittenBindingSecret,
   keys: readonly string[],
+  origin?: { readonly fromVersion: number; readonly source: string | undefined },
 ): void {
   const { id, exp } = header;
   context.output.result(
-    { path, ...(opensOnce ? { id } : { ver }), keys, recipients, expiresAt: exp, receipt: receipt.jws },
+    { path, ...(opensOnce ? { id } : { ver }), keys, ...origin, recipients, expiresAt: exp, receipt: receipt.jws },
     [
       opensOnce ? ['id', id] : ['version', String(ver)],
       ['secret', `${secret}${opensOnce ? ', a one-time secret for one pod' : ''}`],
       ['binding', `${namespace}/${binding}`],
       ['keys', keys.join(', ')],
-      ['for', recipients.map((each) => (each.startsWith('spiffe:') ? each : formatNameAndId(context, each)))],
+      ['from', origin && `version ${origin.fromVersion}${origin.source === undefined ? '' : ` of ${origin.source}`}`],
+      ['for', recipients.map((each) => formatRecipient(context, each))],
       ['expires', exp === undefined ? 'never' : `${formatTime(exp)} (in ${formatDuration(exp - header.iat)})`],
     ],
   );
 }
 
+/** Formats an identity or a ServiceAccount. A binding without pods has a placeholder that stands for the publisher. */
+function formatRecipient(context: Context, id: string): string {
+  if (!id.startsWith('spiffe:')) return formatNameAndId(context, id);
+  return id.endsWith('/sa/publisher..only') ? 'the publisher' : id;
+}
+
 /**
  * Adds advice to an error that the service or the SDK raised while writing a binding's secret.
- * @param id - The writer's identity, or undefined if it writes with a pod's token.
+ * @param writer - The writer's id, which is undefined for a pod's token, and the binding's spec if it could be read.
  */
 function explainWriting(
   context: Context,
   { namespace, binding, secret }: BindingSecretName,
-  id: string | undefined,
+  { id, spec }: { readonly id: string | undefined; readonly spec: BindingSpec | undefined },
   error: unknown,
 ): unknown {
   if (!isProblemError(error)) return error;
@@ -178,7 +182,7 @@ function explainWriting(
     return new CommandError(
       'usage',
       error.message,
-      'give a value for each key with --generate, --from-file or --from-env-file',
+      `give a value for each key with --generate, --from-literal, --from-file or --from-env-file, or change only some keys of a stored version with "${suggest(`secret update ${secret} --binding ${namespace}/${binding}`)}"`,
       error,
     );
   const place = `${namespace}/${binding}`;
@@ -188,7 +192,9 @@ function explainWriting(
       `Cannot write: ${place} does not list this writer for ${secret}`,
       id === undefined
         ? 'the binding’s spec.writers.serviceAccounts must list the pod’s ServiceAccount, with factor: Token'
-        : `its spec.writers.identities must have {name: …, thumbprint: ${id}, secrets: [${secret}]}`,
+        : spec !== undefined && listsWriter(spec, secret, id)
+          ? 'check the notAfter of your entry in its spec.writers.identities'
+          : suggestWriter({ namespace, binding }, spec, id, [secret]),
     ],
     not_found: [
       'gone',

@@ -187,7 +187,7 @@ describe('letterlock secret write --binding', () => {
   });
 
   test.each([
-    { line: 'db --binding orders-db --generate a:32', message: 'expected NAMESPACE/NAME' },
+    { line: 'db --binding shop/orders/db --generate a:32', message: 'expected NAMESPACE/NAME' },
     { line: 'team/db --binding shop/orders-db --generate a:32', message: 'expected the name of a secret' },
     { line: place, message: 'no value is given' },
     { line: `${place} --generate password:8`, message: 'expected KEY:LENGTH, with a length from 16 to 4096' },

@@ -28,7 +28,10 @@ const synonymsByCommand: Readonly<Record<string, string>> = {
   'secret read':
     'read get cat show view print fetch reveal kv-get secrets-get secret-get secret-cat secret-show secret-view secret-fetch secret-open secret-decrypt',
   'secret write':
-    'write put set store save add insert edit update patch kv-put kv-set kv-patch secrets-set secret-put secret-set secret-add secret-create secret-save secret-store secret-insert secret-edit secret-update secret-patch secret-encrypt secret-wrap',
+    'write put set store save add insert edit kv-put kv-set secrets-set secret-put secret-set secret-add secret-create secret-save secret-store secret-insert secret-edit secret-encrypt secret-wrap',
+  'secret update': 'update patch kv-patch secret-patch',
+  'secret rollback': 'rollback revert undo kv-rollback secret-revert secret-undo secret-restore',
+  'secret copy': 'copy cp secret-cp',
   'secret list': 'list ls find dir kv-list kv-ls secrets-list secret-ls secret-find',
   'secret versions': 'history versions metadata kv-metadata secret-history secret-metadata secret-log',
   'secret destroy': 'destroy delete del rm remove erase purge unset kv-delete kv-destroy kv-rm',

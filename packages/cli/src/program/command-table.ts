@@ -75,6 +75,18 @@ const commandTable: CommandTable = {
       summary: 'List the versions of a secret',
       load: async () => (await import('../commands/secrets/secret.ts')).secretVersionsCommand,
     },
+    'secret update': {
+      summary: 'Set or remove single keys of a SecretBinding’s secret',
+      load: async () => (await import('../commands/secrets/secret-change.ts')).secretUpdateCommand,
+    },
+    'secret rollback': {
+      summary: 'Restore an earlier version of a SecretBinding’s secret',
+      load: async () => (await import('../commands/secrets/secret-change.ts')).secretRollbackCommand,
+    },
+    'secret copy': {
+      summary: 'Copy a secret from one SecretBinding to another',
+      load: async () => (await import('../commands/secrets/secret-change.ts')).secretCopyCommand,
+    },
     'secret destroy': {
       summary: 'Permanently destroy one version of a secret',
       load: async () => (await import('../commands/secrets/secret.ts')).secretDestroyCommand,
@@ -90,6 +102,10 @@ const commandTable: CommandTable = {
     'binding retained': {
       summary: 'List the values that are retained from deleted bindings',
       load: async () => (await import('../commands/bindings/binding-retained.ts')).bindingRetainedCommand,
+    },
+    'binding rename': {
+      summary: 'Rename a SecretBinding, and move its values to the new name',
+      load: async () => (await import('../commands/bindings/binding-rename.ts')).bindingRenameCommand,
     },
     keep: {
       summary: 'Run a keeper, which passes the keys of SecretBindings to new pods',

@@ -283,7 +283,7 @@ describe('letterlock secret read --binding', () => {
   });
 
   test.each([
-    { line: 'read db --binding orders-db', message: 'expected NAMESPACE/NAME' },
+    { line: 'read db --binding shop/orders/db', message: 'expected NAMESPACE/NAME' },
     { line: 'read team/db --binding shop/orders-db', message: 'expected the name of a secret' },
     { line: 'read team/db --value a', message: '--value needs --binding' },
   ])('refuses $line', async ({ line, message }) => {

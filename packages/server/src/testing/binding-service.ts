@@ -15,6 +15,8 @@ export interface BindingService {
   readonly server: RunningServer;
   readonly bindings: FakeBindings;
   readonly witness: FakeWitness;
+  /** Creates a binding's key, as the controller does when it first sees the binding. */
+  readonly ensureKey: (namespace: string, binding: string) => Promise<unknown>;
   /** The public instance key, as the ConfigMap `letterlock-trust` holds it. */
   readonly instanceKey: object;
   /** The environment variables with which the CLI finds and trusts the server. */
@@ -57,5 +59,6 @@ export async function startBindingService(): Promise<BindingService> {
   await bindingKeys.ensure('shop', 'orders-db');
   const origin = server.origin.replace('127.0.0.1', 'localhost');
   const environment = { LETTERLOCK_ADDRESS: origin, LETTERLOCK_TRUST: server.fingerprint! };
-  return { server, bindings, witness, instanceKey, environment };
+  const ensureKey = (namespace: string, binding: string) => bindingKeys.ensure(namespace, binding);
+  return { server, bindings, witness, ensureKey, instanceKey, environment };
 }

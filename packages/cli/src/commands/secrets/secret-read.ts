@@ -2,7 +2,11 @@
 import { SecretBytes, type BindingSecretName, type ReadBindingSecret } from '@letterlock/client';
 import { encodeUtf8 } from '@letterlock/protocol';
 import { suggest } from '../../errors/suggested-commands.ts';
-import { parseBindingSecret, registerByBinding } from '../../secrets/binding-names.ts';
+import { readBindingValues } from '../../binding-change/read-values.ts';
+import { openBindingSession } from '../../binding-change/session.ts';
+import { clusterOptions } from '../../kubernetes/kubectl.ts';
+import { namespaceOption } from '../../kubernetes/namespace.ts';
+import { resolveBindingSecret } from '../../secrets/binding-names.ts';
 import { connect } from '../../connection/connect.ts';
 import type { Context } from '../../program/context.ts';
 import {
@@ -11,10 +15,10 @@ import {
   deliveryOptions,
   refuseContentInJson,
 } from '../../files/content-destination.ts';
-import { explainProblem, createUsageError } from '../../errors/exit-status.ts';
+import { createUsageError } from '../../errors/exit-status.ts';
 import { formatNameAndId, buildWriterCheck } from '../../identities/other-identities.ts';
 import { explainSecretRefusal } from '../../wraps/refusals.ts';
-import { checkSecretPath, parseVersion } from '../../secrets/secret-options.ts';
+import { checkSecretPath, parseVersion, refuseWithoutBinding } from '../../secrets/secret-options.ts';
 import { formatTime } from '../../terminal/time-text.ts';
 import { defineCommand, type OptionValues } from '../../program/command.ts';
 
@@ -23,8 +27,12 @@ const options = {
   ...deliveryOptions,
   '--from <name>': 'accept the secret only from this writer, given as an id or a pinned name',
   '--binding <namespace/name>':
-    "read a secret of a SecretBinding that lists you as a reader or keeper; <path> is then the secret's name",
+    "read a secret of a SecretBinding that lists you as a recipient or keeper; <path> is then the secret's name",
   '--value <key>': 'with --binding: print only this value of the secret, such as password',
+  '--key-held-by <holder>':
+    "with --binding: who you expect to hold the decryption key (Service, Pod or Reader); default: the binding's keyHeldBy, as kubectl returns it",
+  ...namespaceOption,
+  ...clusterOptions,
 } as const;
 type Options = OptionValues<typeof options>;
 type Values = ReadBindingSecret['values'];
@@ -36,22 +44,21 @@ export const secretReadCommand = defineCommand({
     'expired or was destroyed.\n\n' +
     'This machine remembers the highest version that it has seen. If the service later presents a lower version ' +
     'as the latest, the command refuses it with exit status 8.\n\n' +
-    'With --binding, you need no grant, but the SecretBinding must list your id. The first read registers your ' +
-    'identity with the service. A secret with several values is printed as KEY=VALUE lines, or as an object with --json.',
+    'With --binding, you need no grant, but the SecretBinding must list your id under spec.recipients or ' +
+    'spec.keepers. Each read is audited. The first read registers your identity with the service. A secret with several values is printed as KEY=VALUE lines, or as an object with --json.',
   arguments: { '<path>': 'path of the secret' },
   options,
   examples: {
     'letterlock secret read team-a/db/password': 'print the latest version',
     'letterlock secret read team-a/db/password --ver 3 --out old.txt': 'write version 3 to a file',
     'letterlock secret read db --binding shop/orders-db --value password':
-      'print one value of a secret, if its SecretBinding lists you as a reader',
+      'print one value of a secret, if its SecretBinding lists you as a recipient',
   },
   async run(context, { arguments: [input = ''], options: flags }) {
     const ver = flags.ver === undefined ? undefined : parseVersion(flags.ver);
     const { binding } = flags;
-    if (binding !== undefined) return readFromBinding(context, parseBindingSecret('read', binding, input), flags, ver);
-    if (flags.value !== undefined)
-      throw createUsageError('Cannot read: --value needs --binding', 'add --binding, or leave out --value');
+    if (binding !== undefined) return readFromBinding(context, await resolveBindingSecret('read', binding, input, flags), flags, ver);
+    refuseWithoutBinding('read', flags);
     const path = checkSecretPath(input);
     refuseContentInJson(context, 'read', flags.out);
     const { isWriterAllowed, explain } = buildWriterCheck(context, flags.from);
@@ -84,21 +91,12 @@ async function readFromBinding(
   flags: Options,
   ver?: number,
 ): Promise<void> {
-  const { isWriterAllowed, explain } = buildWriterCheck(context, flags.from);
   // Put the values into the JSON output only if --out is not given. JSON can hold only text, whereas --out writes the
   // values to a file as unchanged bytes.
   const isJson = context.output.isJson && flags.out === undefined;
   const delivery = isJson ? undefined : chooseDelivery(context, { ...flags, ack: false });
-  using connected = await connect(context);
-  const { client, identity } = connected;
-  const { signal } = context;
-  const reading = async (): Promise<ReadBindingSecret> => {
-    await registerByBinding(context, connected, place);
-    return client.readBindingSecret({ ...place, ver, isWriterAllowed, signal });
-  };
-  using read = await context.progress('Reading', reading()).catch((error: unknown) => {
-    throw explainReadFailure(context, place, identity.id, explain(error, 'find out who wrote the secret'));
-  });
+  using session = await openBindingSession(context, place, flags);
+  using read = await readBindingValues(session, place, { ver, from: flags.from });
   const { header } = read;
   const values = selectValues(read.values, flags.value);
   const metadata = { secret: place.secret, ver: read.ver, from: header.wrt, expiresAt: header.exp };
@@ -163,26 +161,4 @@ function decodeValues(values: Values): Readonly<Record<string, string>> {
     }
   });
   return Object.fromEntries(entries) as Readonly<Record<string, string>>;
-}
-
-function explainReadFailure(
-  context: Context,
-  { namespace, binding }: BindingSecretName,
-  id: string,
-  error: unknown,
-): unknown {
-  const place = `${namespace}/${binding}`;
-  const explained = explainProblem(error, {
-    denied: [
-      'denied',
-      `Cannot read: the binding ${place} does not list your key`,
-      `add {name: …, thumbprint: ${id}} to its spec.recipients, then ask a writer to write the secret again`,
-    ],
-    not_found: [
-      'denied',
-      `Cannot read: your key is registered, but ${place} has no such secret for it`,
-      `check that the binding's spec.recipients lists ${id}, then ask a writer to write the secret again`,
-    ],
-  });
-  return explainSecretRefusal(context, place, explained);
 }

@@ -2,13 +2,14 @@
 import { basename } from 'node:path';
 import type { WrittenSecret } from '@letterlock/client';
 import { noteTransient } from '../../errors/after-success.ts';
-import { parseBindingSecret } from '../../secrets/binding-names.ts';
+import { resolveBindingSecret } from '../../secrets/binding-names.ts';
 import { connect } from '../../connection/connect.ts';
 import type { Context } from '../../program/context.ts';
 import { createUsageError } from '../../errors/exit-status.ts';
 import { templateOption } from '../../keeper/choose-witness.ts';
 import { serviceNamespaceOption } from '../../kubernetes/installation.ts';
 import { clusterOptions } from '../../kubernetes/kubectl.ts';
+import { namespaceOption } from '../../kubernetes/namespace.ts';
 import { warnAfterWrite, warnBeforeWrite, warnOfDropped } from '../../secrets/lost-readers.ts';
 import { formatNameAndId } from '../../identities/other-identities.ts';
 import { explainEarlyExpiry, runSecretOperation } from '../../wraps/refusals.ts';
@@ -50,6 +51,7 @@ const options = {
     'with --wait-for-pods: digests of the agent images to trust; default: the digests that the installed Helm chart lists',
   '--service-namespace <name>': `with --wait-for-pods: ${serviceNamespaceOption['--service-namespace <name>']}`,
   '--without-template': `with --wait-for-pods: ${templateOption['--without-template']}`,
+  ...namespaceOption,
   ...clusterOptions,
   '--writer-token <file>':
     "with --binding, in a pod without an agent: authenticate with the pod's ServiceAccount token instead of a key file",
@@ -92,7 +94,7 @@ export const secretWriteCommand = defineCommand({
     if (binding !== undefined) {
       refuseTogether(flags, pathOnlyOptions, '--binding');
       const ver = flags.ver === undefined ? undefined : parseVersion(flags.ver);
-      return writeToBinding(context, parseBindingSecret('write', binding, input), flags, ver);
+      return writeToBinding(context, await resolveBindingSecret('write', binding, input, flags), flags, ver);
     }
     refuseTogether(flags, bindingOnlyOptions, 'a path');
     if (flags.waitForPods)
@@ -160,6 +162,7 @@ const bindingOnlyOptions = [
   'fromEnvFile',
   'writerToken',
   'keyHeldBy',
+  'namespace',
   'kubeconfig',
   'context',
 ] as const satisfies readonly (keyof Options)[];

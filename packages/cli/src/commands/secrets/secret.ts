@@ -4,6 +4,11 @@
  */
 import type { ListedSecret } from '@letterlock/client';
 import { isProblemError } from '@letterlock/protocol';
+import { listVersions } from '../../binding-change/list-versions.ts';
+import { openBindingSession } from '../../binding-change/session.ts';
+import { clusterOptions } from '../../kubernetes/kubectl.ts';
+import { namespaceOption } from '../../kubernetes/namespace.ts';
+import { resolveBindingSecret } from '../../secrets/binding-names.ts';
 import { suggest } from '../../errors/suggested-commands.ts';
 import { connect } from '../../connection/connect.ts';
 import { CommandError, createUsageError } from '../../errors/exit-status.ts';
@@ -12,7 +17,7 @@ import { formatNameAndId, requireOption } from '../../identities/other-identitie
 import { describeState, readInstanceKey } from '../../wraps/receipts.ts';
 import { runSecretOperation } from '../../wraps/refusals.ts';
 import { describeIdentities } from '../../identities/revoked-identities.ts';
-import { checkSecretPath, fetchReaders, parseVersion } from '../../secrets/secret-options.ts';
+import { checkSecretPath, fetchReaders, parseVersion, refuseWithoutBinding } from '../../secrets/secret-options.ts';
 import { formatTime } from '../../terminal/time-text.ts';
 import { defineCommand } from '../../program/command.ts';
 
@@ -57,10 +62,27 @@ function describeListedState({ state, hasOlderVersions }: ListedSecret): string 
 const stateWords = { STORED: 'stored', EXPIRED: 'expired', DESTROYED: 'destroyed' } as const;
 
 export const secretVersionsCommand = defineCommand({
-  description: 'Lists the newest version first. You need the permission list, read or write on the path.',
-  arguments: { '<path>': 'path of the secret' },
-  examples: { 'letterlock secret versions team-a/db/password': "show each version's state, expiry and writer" },
-  async run(context, { arguments: [input = ''] }) {
+  description:
+    'Lists the newest version first. You need the permission list, read or write on the path. With --binding, you ' +
+    'must be a writer or a recipient of the secret instead.',
+  arguments: { '<path>': "path of the secret; with --binding, the secret's name" },
+  options: {
+    '--binding <namespace/name>': "list the versions of a SecretBinding's secret",
+    ...namespaceOption,
+    ...clusterOptions,
+  },
+  examples: {
+    'letterlock secret versions team-a/db/password': "show each version's state, expiry and writer",
+    'letterlock secret versions db --binding shop/orders-db': "show the versions of a binding's secret",
+  },
+  async run(context, { arguments: [input = ''], options }) {
+    if (options.binding !== undefined) {
+      const place = await resolveBindingSecret('list versions', options.binding, input, options);
+      using session = await openBindingSession(context, place, options);
+      await listVersions(session, place);
+      return;
+    }
+    refuseWithoutBinding('list versions', options);
     const path = checkSecretPath(input);
     using connected = await connect(context);
     const listing = connected.client.secretVersions(path, { signal: context.signal });
