@@ -27,7 +27,7 @@ function readLines(patterns: readonly string[]): readonly { readonly file: strin
       readFileSync(join(root, file), 'utf8')
         .replaceAll(/^\s*(?:\/\*[^]*?\*\/|\/\/.*)/gm, '')
         .replaceAll(/suggest\(\s*['`]/g, '"letterlock ')
-        .replaceAll(/kubectl letterlock (?=[a-z])/g, 'letterlock kubernetes ')
+        .replaceAll(/kubectl letterlock (?=status|pods|explain|doctor)/g, 'letterlock kubernetes ')
         .split('\n')
         .map((line) => ({ file, line })),
     );

@@ -30,7 +30,7 @@ const repeatable: ReadonlySet<string> = new Set(['address', 'dial']);
 const commonFormats = ['table', 'json'];
 
 const pluginHelp = `
-Every other command of "letterlock --help" also runs as "kubectl letterlock". Application teams use create, import,
+Every other command of this program also runs as "kubectl letterlock". Application teams use create, import,
 secret, binding and envelope, which reach the service through kubectl, without an address or a fingerprint.`;
 
 const collect = (value: string, before: readonly string[] | undefined): readonly string[] => [...(before ?? []), value];

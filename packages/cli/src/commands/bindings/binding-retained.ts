@@ -46,7 +46,7 @@ export async function showRetained(output: Output, kubectl: Kubectl, namespace: 
   output.note(
     rows.length === 0
       ? `No values are retained from deleted bindings in the namespace ${namespace}.`
-      : 'To recover these values, recreate the binding under the same name, or copy a secret to another binding with "kubectl letterlock secret copy".',
+      : 'To recover these values, recreate the binding under the same name, or copy a secret to another binding; see "kubectl letterlock secret copy --help".',
   );
 }
 
