@@ -11,7 +11,7 @@ import { suggest } from '../errors/suggested-commands.ts';
 import { readTextFile } from '../files/read-file.ts';
 import { chooseWitness, type WitnessChoice } from '../keeper/choose-witness.ts';
 import { keepBindings } from '../keeper/keep-bindings.ts';
-import { formatNameAndId } from '../identities/other-identities.ts';
+import { formatRecipient } from '../identities/other-identities.ts';
 import { explainSecretRefusal } from '../wraps/refusals.ts';
 import { eraseValues, readSecretValues } from '../secrets/secret-values.ts';
 import { formatDuration, formatTime } from '../terminal/time-text.ts';
@@ -158,12 +158,6 @@ export function showWritten(
       ['expires', exp === undefined ? 'never' : `${formatTime(exp)} (in ${formatDuration(exp - header.iat)})`],
     ],
   );
-}
-
-/** Formats an identity or a ServiceAccount. A binding without pods has a placeholder that stands for the publisher. */
-function formatRecipient(context: Context, id: string): string {
-  if (!id.startsWith('spiffe:')) return formatNameAndId(context, id);
-  return id.endsWith('/sa/publisher..only') ? 'the publisher' : id;
 }
 
 /**

@@ -78,6 +78,12 @@ export function formatNameAndId(context: Pick<Context, 'knownIdentities' | 'outp
   return name === undefined ? id : `${name} (${id})`;
 }
 
+/** Formats an identity or a ServiceAccount. A binding without pods has a placeholder that stands for the publisher. */
+export function formatRecipient(context: Pick<Context, 'knownIdentities' | 'output'>, id: string): string {
+  if (!id.startsWith('spiffe:')) return formatNameAndId(context, id);
+  return id.endsWith('/sa/publisher..only') ? 'the publisher' : id;
+}
+
 /**
  * Resolves the identity to which a grant applies, which the user gave as a locally saved (pinned) name, an identity id,
  * or the SPIFFE id of a ServiceAccount. The SPIFFE id of a single pod is widened to all pods of its ServiceAccount.

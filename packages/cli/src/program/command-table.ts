@@ -11,6 +11,7 @@ const commandGroups: Readonly<Record<string, string>> = {
   binding: 'Rename SecretBindings, and list the values of deleted ones',
   create: 'Create a secret for pods',
   import: 'Import a Kubernetes Secret',
+  envelope: 'Create and inspect SecretEnvelopes, which hold encrypted values in Git',
   keeper: 'Deploy a keeper in a cluster',
   key: 'Create, import and show keys',
   identity: 'Register identities, and give them local names',
@@ -106,6 +107,26 @@ const commandTable: CommandTable = {
     'binding rename': {
       summary: 'Rename a SecretBinding, and move its values to the new name',
       load: async () => (await import('../commands/bindings/binding-rename.ts')).bindingRenameCommand,
+    },
+    'envelope key': {
+      summary: 'Write the public key file for creating SecretEnvelopes offline',
+      load: async () => (await import('../commands/envelopes/envelope-key.ts')).envelopeKeyCommand,
+    },
+    'envelope create': {
+      summary: 'Encrypt and sign a SecretEnvelope',
+      load: async () => (await import('../commands/envelopes/envelope-create.ts')).envelopeCreateCommand,
+    },
+    'envelope inspect': {
+      summary: 'Verify a SecretEnvelope and show who can open it, offline',
+      load: async () => (await import('../commands/envelopes/envelope-inspect.ts')).envelopeInspectCommand,
+    },
+    'envelope rotate-key': {
+      summary: 'Add a generation of the envelope key (admins only)',
+      load: async () => (await import('../commands/envelopes/envelope-key-admin.ts')).envelopeRotateKeyCommand,
+    },
+    'envelope retire-key': {
+      summary: 'Destroy older generations of the envelope key (admins only)',
+      load: async () => (await import('../commands/envelopes/envelope-key-admin.ts')).envelopeRetireKeyCommand,
     },
     keep: {
       summary: 'Run a keeper, which passes the keys of SecretBindings to new pods',

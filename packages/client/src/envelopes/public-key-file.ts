@@ -74,7 +74,7 @@ export function formatPublicKeyFile(file: PublicKeyFile): string {
       ? 'The Letterlock service can open the envelopes. Do not use this file for a binding with keyHeldBy: Pod or Reader.'
       : 'Only the holders below can open the envelopes. The Letterlock service cannot.';
   return [
-    '# A public key file for "letterlock envelope create". It contains no secret, and can be committed.',
+    '# Letterlock public key file, for creating SecretEnvelopes. It contains no secret, and can be committed.',
     `# ${audience}`,
     ...listLines(file).map(([name, value]) => `${name}: ${value}`),
     '',

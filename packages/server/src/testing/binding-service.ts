@@ -3,7 +3,7 @@
  * @module
  */
 import { FakeBindings, FakeWitness, injectionSettings } from '@letterlock/core/testing/fake-cluster';
-import { certificatePem, createSelfSignedCertificate, generateSigningKey } from '@letterlock/crypto';
+import { certificatePem, createSelfSignedCertificate, generateSigningKey, type SigningKey } from '@letterlock/crypto';
 import { loadConfig } from '../config/config.ts';
 import { startServer, type RunningServer } from '../main.ts';
 
@@ -17,6 +17,8 @@ export interface BindingService {
   readonly witness: FakeWitness;
   /** Creates a binding's key, as the controller does when it first sees the binding. */
   readonly ensureKey: (namespace: string, binding: string) => Promise<unknown>;
+  /** The signing key of the only admin. */
+  readonly adminKey: SigningKey;
   /** The public instance key, as the ConfigMap `letterlock-trust` holds it. */
   readonly instanceKey: object;
   /** The environment variables with which the CLI finds and trusts the server. */
@@ -27,8 +29,9 @@ export interface BindingService {
 export async function startBindingService(): Promise<BindingService> {
   const [bindings, witness] = [new FakeBindings(), new FakeWitness()];
   const nowSeconds = Math.floor(Date.now() / 1000);
+  const adminKey = generateSigningKey('P-256');
   const certificate = createSelfSignedCertificate({
-    key: generateSigningKey('P-256'),
+    key: adminKey,
     commonName: 'admin',
     notBeforeSeconds: nowSeconds - 60,
     notAfterSeconds: nowSeconds + 3600,
@@ -60,5 +63,5 @@ export async function startBindingService(): Promise<BindingService> {
   const origin = server.origin.replace('127.0.0.1', 'localhost');
   const environment = { LETTERLOCK_ADDRESS: origin, LETTERLOCK_TRUST: server.fingerprint! };
   const ensureKey = (namespace: string, binding: string) => bindingKeys.ensure(namespace, binding);
-  return { server, bindings, witness, ensureKey, instanceKey, environment };
+  return { server, bindings, witness, ensureKey, adminKey, instanceKey, environment };
 }
