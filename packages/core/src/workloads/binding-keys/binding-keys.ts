@@ -2,7 +2,7 @@
  * Manages the key pairs of SecretBindings, which are stored encrypted (docs/protocol.md#51-envelopes-for-a-binding).
  *
  * Each written secret is re-encrypted to a newly created key pair, so a backup of the store cannot decrypt anything
- * that was written after the backup. Private keys are never converted to strings.
+ * that was stored after the backup. Private keys are never converted to strings.
  * @module
  */
 import {
