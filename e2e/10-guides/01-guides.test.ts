@@ -5,6 +5,7 @@ import { readBlocks, readClusterBlocks, type Block } from '../guide/read-blocks.
 import { buildEtcd } from '../run/build-image.ts';
 import { imageVariables, pageSeconds, placeChart, runBlocks } from '../run/pages.ts';
 import type { Step } from '../run/story.ts';
+import { gitopsPage } from './gitops-page.ts';
 import { helmChartsPage } from './helm-charts-page.ts';
 import { keepersPage } from './keepers-page.ts';
 import { readmeExample } from './readme-example.ts';
@@ -81,6 +82,7 @@ export const steps: readonly Step[] = [
   helmChartsPage,
   createBlocksStep('every kind of writer in the guide can write', readBlocks('docs/how-to/write-secrets-for-pods.md')),
   keepersPage,
+  gitopsPage,
   createSectionsStep('the guide uninstalls the transient installation', sectionGroups.uninstall),
   createLeftoversStep('uninstalling with Helm leaves no cluster-wide objects'),
   {

@@ -2,7 +2,7 @@
 import { releaseDefinitions } from '../run/pages.ts';
 import type { World } from '../run/world.ts';
 
-const namespaces = ['demo', 'wiki', 'intranet', 'shop', 'ci', 'keepers'];
+const namespaces = ['demo', 'wiki', 'intranet', 'shop', 'ci', 'keepers', 'checkout'];
 
 /** Uninstalls the release, and deletes the namespaces that the guides use. */
 export function teardown(world: World): void {
