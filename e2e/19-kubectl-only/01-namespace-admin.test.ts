@@ -8,7 +8,7 @@ import { account, bindingObject, readerPod } from '../run/workloads.ts';
 import type { World } from '../run/world.ts';
 import { shop } from './teardown.ts';
 
-const write = 'letterlock secret write db --binding orders-db --generate username:8 --from-file password=-';
+const write = 'letterlock secret write db --binding orders-db --generate username:16 --from-file password=-';
 const server = 'letterlock-server-0';
 let user: NamespaceAdmin;
 
