@@ -15,6 +15,7 @@ describe('a Kubernetes guide', () => {
     'docs/how-to/write-secrets-for-pods.md',
     'docs/how-to/set-up-keepers.md',
     'docs/how-to/publish-a-secret.md',
+    'docs/how-to/migrate-from-kubernetes-secrets.md',
     'docs/how-to/use-existing-helm-charts.md',
   ])('%s shows only commands that the tests run', (page) => {
     const text = readFileSync(join(root, page), 'utf8');

@@ -23,7 +23,7 @@ export const lanes: readonly Lane[] = [
   {
     name: 'replicas',
     nodeCount: 3,
-    stories: ['01-boot', '04-durable', '10-guides', '17-publish', '04-external', '12-nodes'],
+    stories: ['01-boot', '04-durable', '10-guides', '17-publish', '20-create-and-import', '04-external', '12-nodes'],
   },
   {
     name: 'delivery',
@@ -72,6 +72,7 @@ export const storiesOutsideCi: readonly string[] = [
   '17-publish',
   '18-secret-problems',
   '19-kubectl-only',
+  '20-create-and-import',
   '22-released-agents',
   '22-sharing',
 ];

@@ -2,7 +2,7 @@ import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { createIdentity } from '@letterlock/client';
 import { readBinding, type Binding } from '@letterlock/core/binding';
 import { selectsPod } from '@letterlock/core/injection';
-import { encodeUtf8 } from '@letterlock/protocol';
+import { encodeUtf8, retainedConfigMap } from '@letterlock/protocol';
 import { BindingCluster } from '../testing/binding-cluster.ts';
 import { buildIncompleteManifest, buildManifest, type WantedBinding } from './binding-manifest.ts';
 import { checkValues, createBinding } from './create-binding.ts';
@@ -100,10 +100,18 @@ describe('createBinding()', () => {
     cluster.put(undefined);
     cluster.specs.length = 0;
 
-    await expect(create()).rejects.toThrow('retains version 1');
+    await expect(create()).rejects.toThrow('retains the values');
     expect(cluster.binding).toBeUndefined();
     expect(cluster.specs).not.toContainEqual(buildManifest(wanted).spec);
     expect(await create(true)).toEqual({ ver: 2, isNew: true });
+  });
+
+  test('creates nothing if the list of retained values has the name', async () => {
+    const list = { bindings: [{ name: 'orders-db', secrets: [{ name: 'db', version: 1 }] }] };
+    cluster.getOther = () => ({ data: { [retainedConfigMap.entry]: JSON.stringify(list) } });
+
+    await expect(create()).rejects.toThrow('retains the values');
+    expect(cluster.specs).toEqual([]);
   });
 
   test('does not mistake a retained value for that of an interrupted run', async () => {
@@ -111,7 +119,7 @@ describe('createBinding()', () => {
     const { metadata, spec } = buildIncompleteManifest(wanted);
     cluster.put({ metadata: { ...metadata, creationTimestamp: '2100-01-01T00:00:00Z' }, spec });
 
-    await expect(create()).rejects.toThrow('retains version 1');
+    await expect(create()).rejects.toThrow('retains the values');
   });
 });
 

@@ -20,6 +20,7 @@ import { suggestKubectl } from '../errors/suggested-commands.ts';
 import { fetchRegisteredKeyset } from '../identities/next-keyset.ts';
 import { read, type Kubectl } from '../kubernetes/kubectl.ts';
 import type { Binding } from '../kubernetes/objects.ts';
+import { fetchRetainedList } from '../kubernetes/retained-list.ts';
 import type { Context } from '../program/context.ts';
 import { registerByBinding } from '../secrets/binding-names.ts';
 import {
@@ -64,12 +65,24 @@ export function checkValues(secret: string, values: ReadonlyMap<string, Uint8Arr
 /**
  * Checks with the API server that the binding can be created or completed. Nothing is changed.
  * @returns The binding, if it exists already.
- * @throws CommandError if the API server would refuse the binding, or if a different binding has its name.
+ * @throws CommandError if the API server would refuse the binding, or if its name belongs to a different binding
+ * or to retained values.
  */
-export async function checkCreation(kubectl: Kubectl, wanted: WantedBinding): Promise<StoredBinding | undefined> {
+export async function checkCreation({
+  kubectl,
+  wanted,
+  replacesRetained,
+}: Creation): Promise<StoredBinding | undefined> {
   const existing = await read<StoredBinding>(kubectl, [bindingResource, wanted.binding, '-n', wanted.namespace]);
   if (existing === undefined) {
-    await create(kubectl, buildManifest(wanted), '--dry-run=server');
+    // The list can be out of date or unreadable, so `createBinding` also asks the service. Checking here first avoids
+    // creating the binding, which restarts the retention period.
+    const [retained] = await Promise.all([
+      fetchRetainedList(kubectl, wanted.namespace).catch(() => undefined),
+      create(kubectl, buildManifest(wanted), '--dry-run=server'),
+    ]);
+    if (!replacesRetained && retained?.bindings.some(({ name }) => name === wanted.binding) === true)
+      throw createRetainedError(wanted);
     return undefined;
   }
   const difference = findDifference(existing, wanted);
@@ -94,7 +107,7 @@ export async function createBinding(
 ): Promise<{ readonly ver: number; readonly isNew: boolean }> {
   const { context, kubectl, wanted } = creation;
   // The first request fails if the service is sealed or unreachable, so nothing is created in that case.
-  const [existing] = await Promise.all([checkCreation(kubectl, wanted), fetchRegisteredKeyset(context, connected)]);
+  const [existing] = await Promise.all([checkCreation(creation), fetchRegisteredKeyset(context, connected)]);
   const isNew = existing === undefined || isIncomplete(existing);
   const incomplete = buildIncompleteManifest(wanted);
   let stored = existing ?? (await create(kubectl, incomplete));
@@ -105,7 +118,7 @@ export async function createBinding(
     const current = versions.find(({ st }) => st === 'STORED');
     if (current !== undefined && !isNew) throw createExistingValueError(wanted, current);
     const isOwn = existing !== undefined && isFromEarlierRun(current, stored, connected.identity.id);
-    if (current !== undefined && !isOwn && !creation.replacesRetained) await refuseRetained(creation, current);
+    if (current !== undefined && !isOwn && !creation.replacesRetained) await refuseRetained(creation);
     const ver = await write(creation, connected, (versions[0]?.ver ?? 0) + 1);
     if (isNew) await finish(creation, stored);
     noteTransient(context, connected.client);
@@ -174,11 +187,15 @@ async function finish({ context, kubectl, wanted }: Creation, stored: StoredBind
   await waitUntilAccepted(kubectl, wanted).catch((error: unknown) => context.output.warn(toExitReport(error).line));
 }
 
-async function refuseRetained({ kubectl, wanted }: Creation, { ver }: Version): Promise<never> {
+async function refuseRetained({ kubectl, wanted }: Creation): Promise<never> {
   await change(kubectl, wanted.namespace, ['delete', bindingResource, wanted.binding, '--wait=false']);
-  throw new RetainedValuesError(
+  throw createRetainedError(wanted);
+}
+
+function createRetainedError(wanted: WantedBinding): CommandError {
+  return new RetainedValuesError(
     'usage',
-    `Cannot create SecretBinding ${formatPlace(wanted)}: the service retains version ${ver} of ${wanted.secret} from a deleted binding with that name`,
+    `Cannot create SecretBinding ${formatPlace(wanted)}: the service retains the values of a deleted binding with that name`,
     'add --replace-retained to write the new values, or choose another name. To use the retained values, apply the output of --dry-run=client -o yaml',
   );
 }

@@ -102,11 +102,11 @@ async function importValues(
       ...plan,
       ...listIdentities(context, identity.id, flags),
     };
-    if (dryRun === 'server') await checkCreation(kubectl, wanted);
+    const annotated = { ...wanted, annotations: { [importedAnnotation]: formatRevision(secret) } };
+    const creation = { context, kubectl, wanted: annotated, values, replacesRetained: flags.replaceRetained };
+    if (dryRun === 'server') await checkCreation(creation);
     if (dryRun === 'none') {
       using connected = await options.connect(identity);
-      const annotated = { ...wanted, annotations: { [importedAnnotation]: formatRevision(secret) } };
-      const creation = { context, kubectl, wanted: annotated, values, replacesRetained: flags.replaceRetained };
       await context.progress('Importing', createBinding(creation, connected));
     }
     return buildManifest(wanted);

@@ -1,9 +1,8 @@
 /** `letterlock binding retained`: lists the values that are retained from deleted bindings. @module */
-import { readRetainedList, retainedConfigMap, type RetainedList } from '@letterlock/protocol';
-import { CommandError } from '../../errors/exit-status.ts';
-import { suggestKubectl } from '../../errors/suggested-commands.ts';
-import { clusterOptions, createKubectl, read, type Kubectl } from '../../kubernetes/kubectl.ts';
+import { retainedConfigMap } from '@letterlock/protocol';
+import { clusterOptions, createKubectl, type Kubectl } from '../../kubernetes/kubectl.ts';
 import { namespaceOption, resolveNamespace } from '../../kubernetes/namespace.ts';
+import { fetchRetainedList } from '../../kubernetes/retained-list.ts';
 import { defineCommand } from '../../program/command.ts';
 import type { Output } from '../../terminal/output.ts';
 
@@ -48,20 +47,4 @@ export async function showRetained(output: Output, kubectl: Kubectl, namespace: 
       ? `No values are retained from deleted bindings in the namespace ${namespace}.`
       : 'To recover these values, recreate the binding under the same name, or copy a secret to another binding; see "kubectl letterlock secret copy --help".',
   );
-}
-
-async function fetchRetainedList(kubectl: Kubectl, namespace: string): Promise<RetainedList> {
-  const { name, entry } = retainedConfigMap;
-  const words = ['configmap', name, '-n', namespace];
-  const found = await read<{ readonly data?: Readonly<Record<string, string>> }>(kubectl, words);
-  if (found === undefined) return { bindings: [] };
-  try {
-    return readRetainedList(JSON.parse(found.data?.[entry] ?? ''), '');
-  } catch {
-    throw new CommandError(
-      'unavailable',
-      `Cannot list the retained values: the ConfigMap ${namespace}/${name} does not hold the service's list`,
-      `delete it with "${suggestKubectl(`delete ${words.join(' ')}`)}", and the service recreates it if any values are retained`,
-    );
-  }
 }

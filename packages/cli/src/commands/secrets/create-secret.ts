@@ -91,13 +91,13 @@ export const createSecretCommand = defineCommand({
       };
       if (asSecret !== undefined && !flags.publish) warnOfVariables(context, values);
       const kubectl = createKubectl(flags);
-      if (dryRun === 'server') await checkCreation(kubectl, wanted);
+      const creation = { context, kubectl, wanted, values, replacesRetained: flags.replaceRetained };
+      if (dryRun === 'server') await checkCreation(creation);
       if (dryRun !== 'none') {
         show(context, wanted, `created (${dryRun === 'server' ? 'server ' : ''}dry run)`);
         return;
       }
       using connected = await connect(context, identity, { cluster: { ...flags, namespace } });
-      const creation = { context, kubectl, wanted, values, replacesRetained: flags.replaceRetained };
       const { ver, isNew } = await context.progress('Creating', createBinding(creation, connected));
       show(context, wanted, isNew ? 'created' : 'unchanged');
       context.output.note([
