@@ -6,6 +6,7 @@ import { openBenchCluster, type BenchCluster } from './bench-cluster.ts';
 import { changes } from './changes.ts';
 import { controller } from './controller.ts';
 import { enrolment } from './enrolment.ts';
+import { envelopes } from './envelopes.ts';
 import { describeMachine } from './figures.ts';
 import { keepers } from './keepers.ts';
 import type { Benchmark } from './benchmark.ts';
@@ -25,6 +26,7 @@ const benchmarks: Readonly<Record<string, Benchmark>> = {
   keepers,
   'agent-memory': agentMemory,
   controller,
+  envelopes,
   // This benchmark restarts the service, so it must be the last.
   publisher,
 };
@@ -44,9 +46,10 @@ Options:
   --seconds N      duration of each load in enrolment, admission and changes (default: 6)
   --pods N         number of pods of each kind, and of timed writes in publisher (default: 20)
   --many-pods N    number of pods in the larger burst of pods-at-once (default: 100)
-  --bindings N     number of bindings in controller and publisher (default: 1000)
+  --bindings N     number of bindings in controller, envelopes and publisher (default: 1000)
   --changes N      number of single-key changes to compare with ten changes (default: 1000)
-  --minutes N      duration of the updates in agent-memory, and of all idling in publisher (default: 4)
+  --minutes N      duration of the updates in agent-memory, and of all idling in publisher; envelopes
+                   idles for half as long (default: 4)
 `;
 
 const { values, positionals } = parseArgs({

@@ -53,6 +53,7 @@ export const lanes: readonly Lane[] = [
       '15-liar',
       '22-sharing',
       '22-released-agents',
+      '23-envelopes',
     ],
   },
 ];
@@ -75,6 +76,7 @@ export const storiesOutsideCi: readonly string[] = [
   '20-create-and-import',
   '22-released-agents',
   '22-sharing',
+  '23-envelopes',
 ];
 
 /** Returns the lanes with only the chosen stories, and leaves out lanes that become empty. */

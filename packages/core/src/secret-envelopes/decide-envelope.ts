@@ -12,6 +12,7 @@ import { chooseAccounts } from '../secrets/audience.ts';
 import type { VersionRecord } from '../secrets/secret-record.ts';
 import {
   formatCreateCommand,
+  formatWriteCommand,
   pollSeconds,
   refuse,
   wait,
@@ -138,7 +139,7 @@ function findSecretProblem(target: EnvelopeTarget, binding: LiveBinding): Refuse
   if (secret.opens !== 'Once') return undefined;
   return refuse(
     'OneTimeSecret',
-    `The secret ${target.secret} has "opens: Once", and a value that stays in Git cannot be a one-time secret. Delete this envelope, and write the value with "kubectl letterlock secret write"`,
+    `The secret ${target.secret} has "opens: Once", and a value that stays in Git cannot be a one-time secret. Delete this envelope, and write the value directly: ${formatWriteCommand(target)}`,
   );
 }
 
@@ -275,9 +276,12 @@ function planVersion(facts: EnvelopeFacts, binding: LiveBinding): StoreDecision 
   // Editing or recreating a binding must not pass a value that is already stored to further ServiceAccounts.
   const origins = [...(verified.form === 'exported' ? [rcp] : []), ...(isRestoring(facts) ? [latest!.recipients] : [])];
   const accounts = chooseAccounts(binding, trustDomain, origins);
-  if (accounts.length > 0) return { state: 'store', binding, version: (latest?.ver ?? 0) + 1, accounts };
+  const served = latest?.state === 'STORED' ? chooseAccounts(binding, trustDomain, [latest.recipients]) : [];
+  if (accounts.length > 0 && served.every((account) => accounts.includes(account))) {
+    return { state: 'store', binding, version: (latest?.ver ?? 0) + 1, accounts };
+  }
   return refuse(
     'NotShared',
-    `The envelope holds a value that was stored before, and none of the binding's ServiceAccounts could receive it then. List them in the binding's spec.workload.shareEarlierValuesWith, or create an envelope with new values: ${formatCreateCommand(target)}`,
+    `The envelope holds a value that was stored before a ServiceAccount was added to the binding, so that ServiceAccount's pods would be left without a value. List it in the binding's spec.workload.shareEarlierValuesWith, or create an envelope with new values: ${formatCreateCommand(target)}`,
   );
 }

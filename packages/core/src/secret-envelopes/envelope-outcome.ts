@@ -88,6 +88,11 @@ export function formatCreateCommand({ namespace, binding, secret }: EnvelopeTarg
   return version === undefined ? `${command} --public-key FILE` : `${command} --from-version ${version}`;
 }
 
+/** Returns the command that writes a secret without an envelope. */
+export function formatWriteCommand({ namespace, binding, secret }: EnvelopeTarget): string {
+  return `kubectl letterlock secret write ${secret} --binding ${namespace}/${binding}`;
+}
+
 /** Builds the refusal of an envelope that cannot be parsed, verified or decrypted. */
 export function refuseDamaged(target: EnvelopeTarget, cause: string): RefusedOutcome {
   return refuse(

@@ -282,6 +282,13 @@ describe('an envelope that must not be stored', () => {
     expect([await world.latestVersion(), world.keyRequests]).toEqual([1, row.usesKey ? 1 : 0]);
   });
 
+  test('refuses an exported value that would cut off a ServiceAccount that receives the latest version', async () => {
+    const world = new EnvelopeWorld();
+    world.bind(twoAccounts);
+    await world.apply(await world.sign());
+    expect(await world.apply(await world.sign(exported))).toMatchObject({ reason: 'NotShared' });
+  });
+
   test('names the limit and the actual size of an oversized envelope', async () => {
     const world = new EnvelopeWorld();
     const spec = await world.sign({ values: { password: 'x'.repeat(150_000) } });

@@ -17,6 +17,7 @@ import {
 import { findBindingOfPath } from '../envelopes/binding-slot.ts';
 import {
   formatCreateCommand,
+  formatWriteCommand,
   refuse,
   refuseDamaged,
   type EnvelopeTarget,
@@ -64,7 +65,7 @@ export function verifySpec(
   if (bytes > limits.secretEnvelopeBytes) {
     return refuse(
       'TooLarge',
-      `The envelope's spec has ${bytes} bytes, and the limit is ${limits.secretEnvelopeBytes} bytes. Split the values into several secrets, or write them directly with "kubectl letterlock secret write"`,
+      `The envelope's spec has ${bytes} bytes, and the limit is ${limits.secretEnvelopeBytes} bytes. Split the values into several secrets, or write them directly: ${formatWriteCommand(target)}`,
     );
   }
   let [envelope, read, writerKey]: [Envelope?, ReadEnvelope?, PublicJwk?] = [];
