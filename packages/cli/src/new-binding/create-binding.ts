@@ -6,7 +6,6 @@
  * 3. Replace the binding's spec with the finished one.
  *
  * An interruption leaves at most the incomplete binding, and running the command again finishes it.
- * @mutated
  * @module
  */
 import { setTimeout } from 'node:timers/promises';

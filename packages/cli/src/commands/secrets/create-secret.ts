@@ -156,8 +156,8 @@ function describeUse({ namespace, binding, secret, keys, serviceAccounts, asSecr
   }
   return [
     'A pod receives the secret if its template has:',
-    `  metadata.annotations:     ${injectKey}: "true"`,
-    `  spec.serviceAccountName:  ${serviceAccounts.join(' or ')}`,
+    `  metadata.annotations: ${injectKey}: "true"`,
+    `  spec.serviceAccountName: ${serviceAccounts.join(' or ')}`,
     ...(asSecret === undefined
       ? ['The values are then in these files:', ...keys.map((key) => `  ${agentPaths.secrets}/${secret}/${key}`)]
       : [`The pod then refers to the Secret ${asSecret.name} as usual, with secretKeyRef, envFrom or a volume.`]),
