@@ -6,7 +6,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { LiarControl } from '../liar/control.ts';
-import { listMessages } from '../liar/messages.ts';
+import { isRecipientScenario, listMessages } from '../liar/messages.ts';
 import { getMessageName, type Lie } from '../liar/server/liar.ts';
 import { writerAnnotations } from '../liar/tenant.ts';
 import { listTrials } from '../liar/trials.ts';
@@ -28,9 +28,11 @@ import {
 const bindings = Object.keys(scenarios);
 const writerHost = 'localhost:8443';
 
-/** Returns the distinct lies in the chosen messages. */
+/** Returns the distinct lies in the chosen messages. Lies to a recipient involve no pod, and are tried only locally. */
 function listLies(isChosen: (message: string) => boolean): readonly Lie[] {
-  const lies = listTrials().flatMap(({ lie, isInPod }) => (isInPod ? [] : [lie!]));
+  const lies = listTrials().flatMap(({ lie, isInPod, scenario }) =>
+    isInPod || isRecipientScenario(scenario) ? [] : [lie!],
+  );
   return [...new Map(lies.map((lie) => [lie.name, lie])).values()].filter((lie) => isChosen(getMessageName(lie)));
 }
 

@@ -75,6 +75,10 @@ export const classifications: readonly Classification[] = [
     'It asks for a plan, which holds no secret. The keeper verifies the pod first, as it does for `items`.',
     `keyRequests.plans.{${keyset},name,sa,uid}`,
   ),
+  harmless(
+    'It can only make a rollback start from another version that a listed writer signed, or change the number of an exported version. The command prints both numbers.',
+    'secretVersions.{items.{at,by,exp,st,ver,via,wrt},next}',
+  ),
   rejects(
     'The writer’s signature covers the header, the payload and the slots, and the writer must be one that the SecretBinding lists.',
     `${deliveries}.hdr.{bnd,enc,exp,iat,id,kc,kind,mode,path,rcp,v,ver,win,wrt}`,
@@ -163,6 +167,11 @@ export const attackClassification: Readonly<Record<AttackName | PodAttackName, A
   'forges a version and encrypts it directly to the pod': { victim: 'agent' },
   'forges a version as if the service held the key': { victim: 'agent' },
   'forges a version and encrypts it to the keeper': { victim: 'keeper' },
+  'forges the version in which a recipient changes one key': { victim: 'writer', scenario: 'changeKey' },
+  'forges the version that a recipient rolls back to': { victim: 'writer', scenario: 'rollback' },
+  'forges the version that a recipient exports to Git': { victim: 'writer', scenario: 'export' },
+  'forges the version that a recipient reads': { victim: 'writer', scenario: 'recipientRead' },
+  'forges a version for a recipient as if the service held the key': { victim: 'writer', scenario: 'recipientRead' },
   'forges a one-time secret': { victim: 'agent', scenario: 'once' },
   'forges a one-time secret as if the service held the key': { victim: 'agent', scenario: 'once' },
   'replays an older version to the pod': { victim: 'agent', scenario: 'update' },

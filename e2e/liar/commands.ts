@@ -1,10 +1,14 @@
-/** Runs `letterlock keep` and `letterlock secret write` in this process, because hundreds of processes cost too much. @module */
+/** Runs the commands of keepers and writers in this process, because hundreds of processes cost too much. @module */
 import { Readable } from 'node:stream';
 import { openLocalFiles, type Context } from '../../packages/cli/src/program/context.ts';
 import { Output } from '../../packages/cli/src/terminal/output.ts';
 import { resolveFolders, resolveSettings, type Environment } from '../../packages/cli/src/config/settings.ts';
 import { keepCommand as keep } from '../../packages/cli/src/commands/kubernetes/keep.ts';
+import { envelopeCreateCommand } from '../../packages/cli/src/commands/envelopes/envelope-create.ts';
+import { secretRollbackCommand, secretUpdateCommand } from '../../packages/cli/src/commands/secrets/secret-change.ts';
+import { secretReadCommand } from '../../packages/cli/src/commands/secrets/secret-read.ts';
 import { secretWriteCommand as write } from '../../packages/cli/src/commands/secrets/secret-write.ts';
+import type { RecipientScenario } from './messages.ts';
 
 export interface CommandOptions {
   /** `HOME`, `KUBECONFIG` and the `LETTERLOCK_…` variables. */
@@ -25,9 +29,23 @@ export function runKeeper(binding: string, options: CommandOptions): Promise<voi
  * @param flags - Further options of the command, by their names in camel case.
  */
 export function runWriter(binding: string, password: string, flags: object, options: CommandOptions): Promise<void> {
-  const chosen = { binding, fromEnvFile: '-', kubeconfig: options.environment['KUBECONFIG'], ...flags };
+  const chosen = { binding, fromEnvFile: ['-'], kubeconfig: options.environment['KUBECONFIG'], ...flags };
   const context = createContext(options, `username=orders\npassword=${password}\n`);
   return write.run(context, { arguments: ['db'], options: chosen });
+}
+
+const recipientCommands = {
+  changeKey: [secretUpdateCommand, { fromEnvFile: ['-'] }],
+  rollback: [secretRollbackCommand, {}],
+  export: [envelopeCreateCommand, { fromVersion: 'latest' }],
+  recipientRead: [secretReadCommand, {}],
+} as const;
+
+/** Runs a command that uses the stored values of the secret `db`. None of them changes the password. */
+export function runRecipient(binding: string, scenario: RecipientScenario, options: CommandOptions): Promise<void> {
+  const [command, flags] = recipientCommands[scenario];
+  const chosen = { binding, kubeconfig: options.environment['KUBECONFIG'], ...flags };
+  return command.run(createContext(options, 'username=changed\n'), { arguments: ['db'], options: chosen });
 }
 
 function createContext({ environment, print, signal }: CommandOptions, text: string): Context {

@@ -31,8 +31,14 @@ import {
 
 export type Party = 'agent' | 'keeper' | 'writer';
 
+/** The situations in which a writer that is also a recipient runs a command on a stored version. */
+export const recipientScenarios = ['changeKey', 'rollback', 'export', 'recipientRead'] as const;
+export type RecipientScenario = (typeof recipientScenarios)[number];
+export const isRecipientScenario = (scenario: string): scenario is RecipientScenario =>
+  recipientScenarios.some((each) => each === scenario);
+
 /** The situation in which the service sends a message. */
-export type Scenario = 'versions' | 'once' | 'renewal' | 'restart' | 'podWrite' | 'tokenWrite';
+export type Scenario = 'versions' | 'once' | 'renewal' | 'restart' | 'podWrite' | 'tokenWrite' | RecipientScenario;
 
 export interface Message {
   readonly title: string;
@@ -56,7 +62,8 @@ const deliveryRoutes = {
   wrap: [['writer'], 'once'],
   tokenWriter: [['writer'], 'tokenWrite'],
   keyRequests: [['keeper', 'writer'], 'versions'],
-  readSecret: [['keeper'], 'versions'],
+  readSecret: [['keeper', 'writer'], 'versions'],
+  secretVersions: [['writer'], 'rollback'],
   passKeys: [['keeper'], 'versions'],
   passPlan: [['keeper'], 'versions'],
   enrol: [['agent'], 'versions'],
@@ -79,7 +86,6 @@ export const otherRoutes: Readonly<Record<Exclude<RouteName, keyof typeof delive
   revoke: forPeople,
   status: forPeople,
   listSecrets: forPeople,
-  secretVersions: forPeople,
   secretReaders: forPeople,
   destroySecret: forPeople,
   grants: forAdmins,

@@ -1,6 +1,6 @@
 /** Describes the binding, the pod and the secrets that are the victims of the lies. @module */
 import { podSpec } from '../run/workloads.ts';
-import type { Scenario } from './messages.ts';
+import { isRecipientScenario, type Scenario } from './messages.ts';
 
 export interface BindingOptions {
   readonly scenario: Scenario | 'update';
@@ -21,6 +21,7 @@ export function createBinding(namespace: string, name: string, options: BindingO
     spec: {
       keyHeldBy,
       ...(isOnce || keyHeldBy === 'Service' ? {} : { keepers: [{ name: 'keeper', thumbprint: keeperId }] }),
+      ...(isRecipientScenario(scenario) ? { recipients: [{ name: 'writer', thumbprint: writerId }] } : {}),
       workload: { serviceAccountNames: ['orders'], podSelector: { matchLabels: { binding: name } } },
       secrets: [{ name: 'db', keys: ['username', 'password'], files, ...(isOnce ? { opens: 'Once' } : {}) }],
       writers: {

@@ -1,7 +1,7 @@
 /** Turns the classification into trials: one for each field and recipient, and one for each attack. @module */
 import { attackClassification, classify, type Classification } from './classification.ts';
 import { listFields } from './fields.ts';
-import { listMessages, type Party } from './messages.ts';
+import { listMessages, recipientScenarios, type Party } from './messages.ts';
 import { listPodFields } from './pod-fields.ts';
 import type { Lie } from './server/liar.ts';
 import type { BindingOptions } from './tenant.ts';
@@ -17,6 +17,9 @@ export interface Trial {
   readonly effect: Classification['effect'];
   readonly keyHeldBy?: 'Service';
 }
+
+/** The only scenarios in which a writer requests these messages. */
+const writerScenarios: Readonly<Record<string, Trial['scenario']>> = { keyRequests: 'once', readSecret: 'changeKey' };
 
 export function listTrials(): readonly Trial[] {
   const messages = listMessages();
@@ -35,8 +38,7 @@ export function listTrials(): readonly Trial[] {
       isInPod,
       victim,
       effect,
-      // A writer asks which pods are waiting only when it writes a one-time secret.
-      scenario: field.message === 'keyRequests' && victim === 'writer' ? 'once' : scenario,
+      scenario: (victim === 'writer' ? writerScenarios[field.message] : undefined) ?? scenario,
     }));
   });
   const attackTrials = Object.entries(attackClassification).map(
@@ -56,7 +58,7 @@ const control = { isInPod: false, victim: 'agent', scenario: 'versions', effect:
 
 /** Returns the trials that test the harness: honest runs, and lies that must succeed when the service holds the key. */
 export function listControls(): readonly Trial[] {
-  const scenarios = ['versions', 'once', 'restart', 'update', 'podWrite', 'tokenWrite'] as const;
+  const scenarios = ['versions', 'once', 'restart', 'update', 'podWrite', 'tokenWrite', ...recipientScenarios] as const;
   const template = listFields().find(({ name }) => name === 'Watch.delivery.files.template');
   const forgery = { name: 'forges a version as if the service held the key' } as const;
   return [

@@ -1,5 +1,6 @@
 /** Runs one trial: the parties do their ordinary work while the server tells one of them one lie. @module */
 import { setTimeout as sleep } from 'node:timers/promises';
+import { isRecipientScenario } from '../messages.ts';
 import { changePod } from '../server/change-pod.ts';
 import { createPassword, featureAnnotations, findWrongFiles, needsFeatures, writerAnnotations } from '../tenant.ts';
 import type { Trial } from '../trials.ts';
@@ -89,12 +90,18 @@ async function play(world: LocalWorld, victims: Victims, trial: Trial, onPodCrea
   await victims.startPod(annotations, (pod) => (isInPod ? changePod(pod, lie!) : pod));
   onPodCreated();
   if (isInPod && trial.effect === 'rejects') await world.control.call('requestKeys', [victims.describePod()]);
-  const versions = { restart: 2, update: 3 }[scenario as string] ?? 1;
+  const repeatUntilDone = async (attempt: () => Promise<boolean>): Promise<void> => {
+    while (!(await attempt())) await sleep(3 * pollMilliseconds, undefined, { signal });
+  };
+  const versions = isRecipientScenario(scenario) ? 2 : ({ restart: 2, update: 3 }[scenario as string] ?? 1);
   for (let serial = 1; serial <= versions; serial += 1) {
-    const how = { waitForPods: scenario === 'once', withToken: scenario === 'tokenWrite' };
-    while (!(await (isWriterPod ? victims.writeThroughAgent(serial) : victims.write(serial, how)))) {
-      await sleep(3 * pollMilliseconds, undefined, { signal });
+    if (isRecipientScenario(scenario) && serial === 2) {
+      // A rollback needs two versions. Both have the same password, so that the pod's files never seem outdated.
+      if (scenario === 'rollback') await repeatUntilDone(() => victims.write(1));
+      await repeatUntilDone(() => victims.useStoredValues(scenario));
     }
+    const how = { waitForPods: scenario === 'once', withToken: scenario === 'tokenWrite' };
+    await repeatUntilDone(() => (isWriterPod ? victims.writeThroughAgent(serial) : victims.write(serial, how)));
     const password = createPassword(name, serial);
     while (victims.fileStates.at(-1)?.endsWith(password) !== true)
       await sleep(pollMilliseconds / 2, undefined, { signal });

@@ -11,8 +11,8 @@ import { agentContainerName, agentVariables, headerNames, trustConfigMap } from 
 import { runAgent } from '../../../packages/agent/src/agent.ts';
 import { readEnvironment } from '../../../packages/agent/src/environment.ts';
 import { createLog } from '../../../packages/agent/src/log.ts';
-import { runKeeper, runWriter, type CommandOptions } from '../commands.ts';
-import type { Party } from '../messages.ts';
+import { runKeeper, runRecipient, runWriter, type CommandOptions } from '../commands.ts';
+import type { Party, RecipientScenario } from '../messages.ts';
 import type { EditablePod } from '../server/change-pod.ts';
 import { createBinding, createPassword, createTemplate, type BindingOptions } from '../tenant.ts';
 import { localSettings } from './installation.ts';
@@ -76,6 +76,12 @@ export class Victims implements AsyncDisposable {
     const password = createPassword(this.name, serial);
     const options = this.#createOptions('writer', print);
     return this.#run('writer', runWriter(`${this.name}/${this.name}`, password, { ...flags, ...token }, options));
+  }
+
+  /** Runs the scenario's command on the stored values, and returns whether it succeeded. */
+  useStoredValues(scenario: RecipientScenario): Promise<boolean> {
+    const options = this.#createOptions('writer', () => undefined);
+    return this.#run('writer', runRecipient(`${this.name}/${this.name}`, scenario, options));
   }
 
   /** Writes through the agent's socket, as an application does, and returns whether the write succeeded. */
