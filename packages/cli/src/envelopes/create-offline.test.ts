@@ -97,6 +97,11 @@ describe('createOffline()', () => {
     await expect(create({ keyHeldBy: 'pod' })).rejects.toThrow('--key-held-by says Pod');
   });
 
+  test('refuses the keepers’ keys if the writer expects the service', async () => {
+    writeFileSync(home.path('service.pub'), createKeeperKeyFile());
+    await expect(create({ keyHeldBy: 'Service' })).rejects.toThrow('--key-held-by says Service');
+  });
+
   test.each(['{ name: other }', '{ name: orders-db, namespace: bank }', '{{ template'])(
     'ignores a neighbouring manifest whose metadata is %s',
     async (metadata) => {

@@ -57,7 +57,7 @@ export async function exportVersion(
       const [latest] = await client.secretVersions(path, { signal });
       if (latest !== undefined && previous.signedAt > latest.at) {
         output.warn(
-          `The replaced envelope, signed at ${formatTime(previous.signedAt)}, has not been stored, so the new envelope does not contain its changes. To keep them, restore the file and apply it first.`,
+          `The replaced envelope was signed at ${formatTime(previous.signedAt)}, after the latest version was stored. If it has not been applied yet, the new envelope lacks its changes. To keep them, restore the file and apply it first.`,
         );
       }
     }

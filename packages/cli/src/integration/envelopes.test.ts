@@ -47,6 +47,7 @@ beforeAll(async () => {
   const documents = Object.fromEntries(
     Object.entries({
       'orders-db': { keyHeldBy: 'Service' },
+      reports: { keyHeldBy: 'Reader', recipients: [{ name: 'writer', thumbprint: writer.id }] },
       payments: { keyHeldBy: 'Pod', keepers: [{ name: 'keeper', thumbprint: keeper.id }] },
     }).map(([name, spec]) => [
       `/apis/letterlock.dev/v1alpha1/namespaces/shop/secretbindings/${name}`,
@@ -130,9 +131,30 @@ describe('letterlock envelope', () => {
     expect(await client.secretVersions('k8s/shop/orders-db/db')).toHaveLength(1);
   });
 
+  test('exports a reader’s version only to its readers, and warns if the replaced envelope is newer', async () => {
+    const name = { namespace: 'shop', binding: 'reports', secret: 'db' };
+    service.bindings.put(
+      liveBinding({ name: 'reports', keyHeldBy: 'Reader', holders: [{ thumbprint: writer.id }], writers }),
+    );
+    using client = connect(writer);
+    await client.writeBindingSecret({ ...name, to: [writer.id], values: new Map([['token', 'value']]) });
+    const unapplied = await createTestEnvelope({ ...name, iat: (await client.serverSeconds()) + 100 });
+    writeFileSync(home.path('reports.json'), JSON.stringify(unapplied));
+
+    const { stderr } = await run(
+      'create db --binding shop/reports --from-version latest --key writer.key --out reports.json',
+    );
+
+    expect(stderr).toContain('the new envelope lacks its changes');
+    const exported = verifySecretEnvelope(JSON.parse(read('reports.json')) as object);
+    expect(exported).toMatchObject({ keys: ['token'], encryptedTo: [{ id: writer.id }] });
+  });
+
   test('lets only an admin rotate the key, and names the envelopes that a retirement affects', async () => {
+    const before = `# A current file is left unchanged.\n${(await run('key')).stdout}`;
+    writeFileSync(home.path('service.pub'), before);
     await run('key --out service.pub');
-    const before = read('service.pub');
+    expect(read('service.pub')).toBe(before);
     const { spec }: SecretEnvelope = await createTestEnvelope({ publicKey: before });
     const listing = [
       `shop/old ${spec.slots[0]}`,
@@ -152,5 +174,7 @@ describe('letterlock envelope', () => {
     const retired = await run('retire-key --key admin.key --yes');
     expect(retired).toMatchObject({ status: 0, stderr: expect.stringContaining('Could not check') });
     expect(await client.envelopeKey()).toMatchObject({ generation: 2, older: [] });
+    await run('key --out service.pub');
+    expect(read('service.pub')).toContain('generation: 2');
   });
 });
