@@ -1,9 +1,8 @@
 /** Runs the README's two Kubernetes examples. @module */
-import { readFileSync } from 'node:fs';
+import { mkdtempSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseBlocks } from '../guide/read-blocks.ts';
-import { withService } from '../run/keepers.ts';
-import { pageSeconds, pagesNamespace, runBlocks } from '../run/pages.ts';
+import { pageSeconds, runBlocks } from '../run/pages.ts';
 import type { Step } from '../run/story.ts';
 
 export const readmeExample: Step = {
@@ -11,24 +10,16 @@ export const readmeExample: Step = {
   seconds: pageSeconds + 30,
   async run(world) {
     const image = await world.image('app');
-    const keyId = world.letterlock('key generate --out readme.key --quiet').trim();
     // The test cluster cannot pull busybox, which is the image of both the pod and the chart.
     const readme = readFileSync(join(import.meta.dirname, '../../README.md'), 'utf8')
-      .replaceAll('YOUR_KEY_ID', JSON.stringify(keyId))
       .replace('image: busybox', `image: ${image}`)
       .replace('demo/wiki-chart -n', `demo/wiki-chart --set image=${image} -n`);
-    const [chartBinding, podBinding, pod] = parseBlocks(readme, ['yaml']).map(({ script }) => script);
-    if (chartBinding === undefined || podBinding === undefined || pod === undefined)
-      throw new Error('The README must show two bindings and a pod');
 
     for (const namespace of ['wiki', 'demo']) world.kubectl(`create namespace ${namespace}`);
-    world.apply(`${chartBinding}---\n${podBinding}`);
-    world.kubectl('-n wiki wait --for=condition=Ready secretbinding/wiki --timeout=50s');
-    world.kubectl('-n demo wait --for=condition=Ready secretbinding/orders-db --timeout=50s');
-    world.apply(pod);
-    await withService(world, pagesNamespace, (service) =>
-      runBlocks(world, parseBlocks(readme, ['bash']), { ...service, LETTERLOCK_KEY: 'readme.key' }),
-    );
+    // A home folder of its own keeps the key that the README creates away from the other pages.
+    const home = mkdtempSync(join(world.folder, 'readme-'));
+    runBlocks(world, parseBlocks(readme, ['bash']), { HOME: home });
+    world.kubectl('-n demo wait --for=jsonpath={.status.version}=4 secretenvelope/db.db --timeout=30s');
 
     // The harness accepts any word in place of the random passwords that the README shows.
     for (const command of [
