@@ -10,6 +10,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { createSecretEnvelope, formatPublicKeyFile, type LetterlockClient } from '@letterlock/client';
 import {
   buildBinding,
+  buildKeptDeployment,
   buildPod,
   evidenceOf,
   holder,
@@ -82,8 +83,12 @@ const allSteps: readonly Step[] = [
       ]);
       world.kubectl(`-n ${shop} wait --for=condition=Ready lsb --all --timeout=50s`);
       const image = await world.image('app');
-      const pods = ['main', 'copy', 'kept'].map((binding) => buildPod(image, 'orders', binding));
-      world.apply([...pods, buildPod(image, 'worker', 'main')]);
+      const pods = ['main', 'copy'].map((binding) => buildPod(image, 'orders', binding));
+      world.apply([buildKeptDeployment(image), ...pods, buildPod(image, 'worker', 'main')]);
+      await world.eventually(
+        'the Deployment had no pod',
+        () => world.kubectl(`-n ${shop} get pods -l app -o name`) !== '',
+      );
       const running = 'jsonpath={.status.initContainerStatuses[0].state.running.startedAt}';
       world.kubectl(`-n ${shop} wait --for=${running} pods --all --timeout=90s`, { seconds: 100 });
       const images = world.kubectl(`-n ${shop} get pods -o jsonpath={.items[*].spec.initContainers[0].image}`);
@@ -165,7 +170,7 @@ const allSteps: readonly Step[] = [
         client.writeBindingSecret({ ...write, values: valuesOf({ username: 'kept', password: 'both' }) }),
       );
       assert.equal(recipients.length, 2);
-      await waitForValues(world, 'orders.kept', 'kept:both');
+      await waitForValues(world, 'deployment/kept', 'kept:both');
     },
   },
   {

@@ -6,6 +6,7 @@ import type { Step } from '../run/story.ts';
 import { account } from '../run/workloads.ts';
 import {
   buildBinding,
+  buildKeptDeployment,
   buildPod,
   evidenceOf,
   holder,
@@ -35,7 +36,8 @@ export const steps: readonly Step[] = [
       world.kubectl(`-n ${shop} wait --for=condition=Ready lsb --all --timeout=50s`);
       const image = await world.image('app');
       world.apply([
-        ...['main', 'copy', 'kept'].map((binding) => buildPod(image, 'orders', binding)),
+        ...['main', 'copy'].map((binding) => buildPod(image, 'orders', binding)),
+        buildKeptDeployment(image),
         ...['main', 'copy'].map((binding) => buildPod(image, 'intruder', binding)),
       ]);
       await withClient(world, { service, key: 'person' }, async (client) => {

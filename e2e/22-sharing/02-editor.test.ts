@@ -4,6 +4,7 @@
  * @module
  */
 import assert from 'node:assert/strict';
+import { setTimeout as pause } from 'node:timers/promises';
 import { toSecretEnvelope, type LetterlockClient } from '@letterlock/client';
 import { createNamespaceAdmin, type NamespaceAdmin } from '../run/namespace-admin.ts';
 import { readIdentity, withClient } from '../run/sdk-client.ts';
@@ -37,16 +38,15 @@ function asEditor<T>(world: World, work: (client: LetterlockClient) => Promise<T
   return withClient(world, { service, key: 'editor' }, work);
 }
 
-/** Checks that `orders` receives a version of a binding, and that `intruder` is refused it and has only `intruderHas`. */
+/** Checks that `orders` receives a version of a binding, and that `intruder` is refused it. */
 async function expectOnlyOrders(
   world: World,
   { binding = 'main', ver }: { readonly binding?: string; readonly ver: number },
   values: string,
-  intruderHas?: string,
 ): Promise<void> {
   await waitForValues(world, `orders.${binding}`, values);
   await waitForRefusal(world, `intruder.${binding}`, ver);
-  assert.equal(readValues(world, `intruder.${binding}`), intruderHas);
+  assert.equal(readValues(world, `intruder.${binding}`), undefined);
 }
 
 export const steps: readonly Step[] = [
@@ -113,44 +113,48 @@ export const steps: readonly Step[] = [
     },
   },
   {
-    title: 'the added ServiceAccount receives a later full write, but not a rollback to an earlier version',
-    seconds: 150,
+    title: 'a rollback does not give an earlier version to the added ServiceAccount',
     async run(world) {
-      await asEditor(world, async (client) => {
-        const values = valuesOf({ username: 'new', password: 'known' });
-        await client.writeBindingSecret({ ...main, ver: 4, values });
-        await waitForValues(world, 'intruder.main', 'new:known');
-        await expectOnlyOrders(
-          world,
-          await client.rollbackBindingSecret({ ...main, ver: 1 }),
-          'orders:first',
-          'new:known',
-        );
-      });
+      const written = await asEditor(world, (client) => client.rollbackBindingSecret({ ...main, ver: 1 }));
+      await expectOnlyOrders(world, written, 'orders:first');
     },
   },
   {
     title: 'exporting an earlier version and applying the envelope does not give it to the added ServiceAccount',
     async run(world) {
       // An envelope is stored only if it was signed in a later second than the last write.
-      await new Promise((resolve) => setTimeout(resolve, 1100));
+      await pause(1100);
       const { envelope, keys } = await asEditor(world, (client) => client.exportBindingSecret({ ...main, ver: 2 }));
       const object = toSecretEnvelope({ envelope, keys, writer: readIdentity(world, 'editor') });
       editor.kubectl('create -f -', { input: JSON.stringify(object) });
-      await expectOnlyOrders(world, { ver: 6 }, 'orders:second', 'new:known');
+      await expectOnlyOrders(world, { ver: 5 }, 'orders:second');
     },
   },
   {
-    title: "the pod receives the value within seconds after a user who may create pods runs the status's command",
+    title: 'the added ServiceAccount receives a later full write, after which a rollback is refused',
+    seconds: 120,
     async run(world) {
-      const message = await waitForReason(world, 'main', 'Populated', 'RewriteNeeded');
+      await asEditor(world, async (client) => {
+        await client.writeBindingSecret({ ...main, values: valuesOf({ username: 'new', password: 'known' }) });
+        await waitForValues(world, 'intruder.main', 'new:known');
+        await assert.rejects(client.rollbackBindingSecret({ ...main, ver: 1 }), {
+          reason: 'earlier_values_not_shared',
+        });
+      });
+    },
+  },
+  {
+    title:
+      "a waiting pod starts with the value within seconds after a user who may create pods runs the status's command",
+    async run(world) {
+      const message = await waitForReason(world, 'copy', 'Populated', 'RewriteNeeded');
       const command = message.slice(message.indexOf('kubectl '));
       assert.match(world.tryShell(command, { variables: editor.variables }).stderr, /permission to create pods/);
       const started = Date.now();
       assert.equal(world.tryShell(command).status, 0);
-      await waitForValues(world, 'intruder.main', 'orders:second', 20);
+      await waitForValues(world, 'intruder.copy', 'changed:second', 30);
       world.note(`${Date.now() - started} ms after: ${command}`);
-      await waitForReason(world, 'main', 'Populated', 'Written');
+      await waitForReason(world, 'copy', 'Populated', 'Written');
     },
   },
   {

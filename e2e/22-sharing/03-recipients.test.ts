@@ -33,7 +33,7 @@ export const steps: readonly Step[] = [
       world.kubectl(patchWords('main', { recipients: [holder(world, 'dba')] }));
       await waitForReason(world, 'main', 'Shared', 'Shared');
       await withClient(world, dba, (client) => client.register(evidenceOf('main')));
-      assert.equal(await readPassword(world, 'main', 'Service'), 'second');
+      assert.equal(await readPassword(world, 'main', 'Service'), 'known');
     },
   },
   {
@@ -44,13 +44,13 @@ export const steps: readonly Step[] = [
       scaleKeeper(world, keeper, 1);
       const write = `secret write db --binding ${shop}/kept --to ${readKeyId(world, keeper)} --from-env-file -`;
       await asPerson(world, service, write, 'username=kept\npassword=before\n');
-      await waitForValues(world, 'orders.kept', 'kept:before');
+      await waitForValues(world, 'deployment/kept', 'kept:before');
       world.kubectl(patchWords('kept', { recipients: [holder(world, 'dba')] }));
       const message = await waitForReason(world, 'kept', 'Shared', 'RewriteNeeded');
       await assert.rejects(readPassword(world, 'kept', 'Pod'), { code: 'not_found' });
       const command = message.slice(message.indexOf('secret write'));
       await asPerson(world, service, `${command} --from-env-file -`, 'username=kept\npassword=after\n');
-      await waitForValues(world, 'orders.kept', 'kept:after');
+      await waitForValues(world, 'deployment/kept', 'kept:after');
       assert.equal(await readPassword(world, 'kept', 'Pod'), 'after');
       await waitForReason(world, 'kept', 'Shared', 'Shared');
     },

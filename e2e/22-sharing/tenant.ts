@@ -42,10 +42,25 @@ export function buildBinding(
 }
 
 /** Builds the pod `<account>.<binding>`, which uses only that binding. */
-export function buildPod(image: string, account: string, binding: string): object {
+export function buildPod(image: string, account: string, binding: string) {
   const annotations = { 'letterlock.dev/inject': 'true', 'letterlock.dev/binding': binding };
   const metadata = { name: `${account}.${binding}`, namespace: shop, annotations };
   return { apiVersion: 'v1', kind: 'Pod', metadata, spec: podSpec(image, account) };
+}
+
+/** Builds the Deployment `kept` for the binding of that name, because keepers refuse pods without a template. */
+export function buildKeptDeployment(image: string): object {
+  const { metadata, spec } = buildPod(image, 'orders', 'kept');
+  const labels = { app: 'kept' };
+  return {
+    apiVersion: 'apps/v1',
+    kind: 'Deployment',
+    metadata: { name: 'kept', namespace: shop },
+    spec: {
+      selector: { matchLabels: labels },
+      template: { metadata: { labels, annotations: metadata.annotations }, spec },
+    },
+  };
 }
 
 /** Returns the kubectl arguments that apply a merge patch to a binding's spec. */
