@@ -110,6 +110,9 @@ describe('the SecretEnvelope reconciler', () => {
       await putBinding();
       expect(await waitFor('db', 'Stored')).toEqual(['Ready', 'Current']);
       expect(await readStatus('db')).toMatchObject({ observedGeneration: 1, version: 1, signedBy: 'id:ada' });
+      expect(fake.requests.find(({ path }) => path.endsWith('/db/status'))?.body).toMatchObject({
+        metadata: { resourceVersion: expect.any(String) },
+      });
       await until(() => controller.countEnvelopes().some(([state, count]) => state === 'current' && count === 1));
       // Let the reconciliations that the status updates cause finish, so that only the new version can cause another.
       await new Promise((resolve) => setTimeout(resolve, 1500));
@@ -165,6 +168,22 @@ describe('the SecretEnvelope reconciler', () => {
       controller.refresh();
       await waitFor('db', 'Stored');
       expect(await readStatus('db')).toMatchObject({ observedGeneration: 2, version: 2 });
+    },
+    30_000,
+  );
+
+  test.concurrent(
+    'does not store content that was fetched for a different generation than the cached one',
+    async () => {
+      const { fake, world, putBinding, putEnvelope } = start();
+      const path = `${envelopes}/db`;
+      await putBinding();
+      const cached = (await putEnvelope('db')) as { readonly metadata: object };
+      const spec = await world.sign();
+      fake.responses.set(path, () => ({ metadata: { ...cached.metadata, generation: 2 }, spec }));
+      await until(() => fake.requests.some((request) => request.method === 'GET' && request.path === path));
+      await new Promise((resolve) => setTimeout(resolve, 1500));
+      expect(await world.latestVersion()).toBe(0);
     },
     30_000,
   );
