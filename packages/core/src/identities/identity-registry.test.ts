@@ -275,6 +275,13 @@ describe('IdentityRegistry', () => {
       expect((await fixture.audited()).at(-1)).toBe(`identity.revoke admin id/${id} ok`);
     });
 
+    test('reports the revocation of an id that never registered', async () => {
+      const { id } = person.keyset;
+      expect(await fixture.identities.isRevoked(id)).toBe(false);
+      await fixture.revoke(id);
+      expect(await fixture.identities.isRevoked(id)).toBe(true);
+    });
+
     test('does not report an unknown identity as revoked', async () => {
       await fixture.identities.find(person.keyset.id);
       expect(fixture.identities.wasRevoked(person.keyset.id)).toBe(false);
