@@ -13,6 +13,7 @@ describe('a Kubernetes guide', () => {
     'docs/tutorials/deliver-secrets-to-pods.md',
     'docs/how-to/configure-secret-delivery.md',
     'docs/how-to/write-secrets-for-pods.md',
+    'docs/how-to/change-secret-values.md',
     'docs/how-to/set-up-keepers.md',
     'docs/how-to/publish-a-secret.md',
     'docs/how-to/migrate-from-kubernetes-secrets.md',

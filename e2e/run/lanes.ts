@@ -23,7 +23,16 @@ export const lanes: readonly Lane[] = [
   {
     name: 'replicas',
     nodeCount: 3,
-    stories: ['01-boot', '04-durable', '10-guides', '17-publish', '20-create-and-import', '04-external', '12-nodes'],
+    stories: [
+      '01-boot',
+      '04-durable',
+      '10-guides',
+      '17-publish',
+      '20-create-and-import',
+      '21-change-values',
+      '04-external',
+      '12-nodes',
+    ],
   },
   {
     name: 'delivery',
@@ -74,6 +83,7 @@ export const storiesOutsideCi: readonly string[] = [
   '18-secret-problems',
   '19-kubectl-only',
   '20-create-and-import',
+  '21-change-values',
   '22-released-agents',
   '22-sharing',
   '23-envelopes',

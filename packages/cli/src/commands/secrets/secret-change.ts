@@ -12,7 +12,7 @@ import { requireOption } from '../../identities/other-identities.ts';
 import { clusterOptions } from '../../kubernetes/kubectl.ts';
 import { namespaceOption } from '../../kubernetes/namespace.ts';
 import { defineCommand } from '../../program/command.ts';
-import { resolveBindingSecret } from '../../secrets/binding-names.ts';
+import { parseBindingSecret, resolveBindingPlace, resolveBindingSecret } from '../../secrets/binding-names.ts';
 import { parseVersion } from '../../secrets/secret-options.ts';
 import { eraseValues, hasValueSources, readSecretValues, valueOptions } from '../../secrets/secret-values.ts';
 
@@ -110,7 +110,8 @@ export const secretCopyCommand = defineCommand({
     const place = await resolvePlace('copy', name, options);
     const { fromBinding = place.binding, fromSecret = place.secret } = options;
     const qualified = fromBinding.includes('/') ? fromBinding : `${place.namespace}/${fromBinding}`;
-    const { namespace, ...from } = await resolveBindingSecret('copy', qualified, fromSecret, {});
+    const source = await resolveBindingPlace(qualified, {}, '--from-binding');
+    const { namespace, ...from } = parseBindingSecret('copy', `${source.namespace}/${source.binding}`, fromSecret);
     if (namespace !== place.namespace)
       throw createUsageError(
         'Cannot copy: the bindings are in different namespaces',
