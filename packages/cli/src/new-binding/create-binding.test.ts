@@ -5,7 +5,7 @@ import { selectsPod } from '@letterlock/core/injection';
 import { encodeUtf8, retainedConfigMap } from '@letterlock/protocol';
 import { BindingCluster } from '../testing/binding-cluster.ts';
 import { buildIncompleteManifest, buildManifest, type WantedBinding } from './binding-manifest.ts';
-import { checkValues, createBinding } from './create-binding.ts';
+import { checkCreation, checkValues, createBinding } from './create-binding.ts';
 
 let cluster: BindingCluster;
 let wanted: WantedBinding;
@@ -121,6 +121,16 @@ describe('createBinding()', () => {
 
     await expect(create()).rejects.toThrow('retains the values');
   });
+});
+
+test('checkCreation() refuses a binding whose status shows a value, so that a server dry run fails too', async () => {
+  const conditions = [{ type: 'Populated', status: 'True' }];
+  cluster.put({ ...buildManifest(wanted), status: { conditions, secrets: [{ name: 'orders-db', latestVersion: 3 }] } });
+  const { context, kubectl } = cluster;
+
+  await expect(checkCreation({ context, kubectl, wanted, values: new Map(), replacesRetained: true })).rejects.toThrow(
+    'already has version 3',
+  );
 });
 
 test.each([

@@ -11,7 +11,7 @@
 import { setTimeout } from 'node:timers/promises';
 import { encodeBindingSecret, type LetterlockClient } from '@letterlock/client';
 import { readBinding } from '@letterlock/core/binding';
-import { formatBindingPath, isProblemError, limits } from '@letterlock/protocol';
+import { asFields, asItems, formatBindingPath, isProblemError, limits } from '@letterlock/protocol';
 import type { Connected } from '../connection/connect.ts';
 import { noteTransient } from '../errors/after-success.ts';
 import { CommandError, createUsageError, toExitReport } from '../errors/exit-status.ts';
@@ -90,8 +90,17 @@ export async function checkCreation({
       `Cannot create SecretBinding ${formatPlace(wanted)}: it exists already, and ${difference}`,
       `choose another name, or inspect it with "${suggestKubectl(`-n ${wanted.namespace} get lsb ${wanted.binding} -o yaml`)}"`,
     );
+  const ver = findReportedVersion(existing, wanted.secret);
   if (isIncomplete(existing)) await replaceSpec(kubectl, existing, buildManifest(wanted), '--dry-run=server');
+  else if (ver !== undefined) throw createExistingValueError(wanted, { ver });
   return existing;
+}
+
+/** Returns a secret's latest version if the binding's status shows that it has a value. The status can lag behind. */
+function findReportedVersion({ status }: StoredBinding, secret: string): number | undefined {
+  const isPopulated = status?.conditions?.some((each) => each.type === 'Populated' && each.status === 'True');
+  const ver = asItems(asFields(status)['secrets']).find(({ name }) => name === secret)?.['latestVersion'];
+  return isPopulated === true && typeof ver === 'number' ? ver : undefined;
 }
 
 /**
@@ -199,7 +208,7 @@ function createRetainedError(wanted: WantedBinding): CommandError {
   );
 }
 
-function createExistingValueError(wanted: WantedBinding, { ver }: Version): CommandError {
+function createExistingValueError(wanted: WantedBinding, { ver }: Pick<Version, 'ver'>): CommandError {
   return createUsageError(
     `Cannot create the secret ${wanted.secret}: SecretBinding ${formatPlace(wanted)} already has version ${ver} of it`,
     `to change a value, run "letterlock secret update ${wanted.secret} --binding ${formatPlace(wanted)}"`,
