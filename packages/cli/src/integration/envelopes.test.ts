@@ -35,7 +35,7 @@ beforeAll(async () => {
   writeKeyFile(home.path('writer.key'), writer, false);
   writeKeyFile(home.path('admin.key'), { signingKey: service.adminKey, openingKeys: writer.openingKeys }, false);
   writeFileSync(home.path('kubeconfig'), '');
-  const holders = [keeper, stranger].map(({ id }) => ({ thumbprint: id }));
+  const holders = [keeper, stranger].map(({ id }) => ({ name: id, thumbprint: id }));
   service.bindings.put(
     liveBinding({ writers, secrets: [{ name: 'db', opens: 'Unlimited', keys: ['password', 'user'] }] }),
   );
@@ -134,7 +134,12 @@ describe('letterlock envelope', () => {
   test('exports a reader’s version only to its readers, and warns if the replaced envelope is newer', async () => {
     const name = { namespace: 'shop', binding: 'reports', secret: 'db' };
     service.bindings.put(
-      liveBinding({ name: 'reports', keyHeldBy: 'Reader', holders: [{ thumbprint: writer.id }], writers }),
+      liveBinding({
+        name: 'reports',
+        keyHeldBy: 'Reader',
+        holders: [{ name: 'writer', thumbprint: writer.id }],
+        writers,
+      }),
     );
     using client = connect(writer);
     await client.writeBindingSecret({ ...name, to: [writer.id], values: new Map([['token', 'value']]) });
