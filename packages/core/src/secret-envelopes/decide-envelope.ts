@@ -21,6 +21,7 @@ import {
   type EnvelopeTarget,
   type RefusedOutcome,
   type StoredOutcome,
+  type WaitingOutcome,
 } from './envelope-outcome.ts';
 import type { NewestEnvelope, SecretHistory } from './secret-history.ts';
 import type { VerifiedEnvelope } from './verify-spec.ts';
@@ -41,11 +42,13 @@ export interface EnvelopeFacts extends KnownFacts {
   readonly isWriterRevoked: boolean;
   /** The version that was stored from this envelope before a newer envelope replaced it. */
   readonly earlier: Pick<VersionRecord, 'ver' | 'state'> | undefined;
+  /** The time at which the service first saw the envelope, if its signing time was then in the future. */
+  readonly firstSeenSeconds: number | undefined;
   /** The name of another object in the namespace that holds the secret's newest envelope. */
   readonly newestObject: string | undefined;
   readonly nowSeconds: number;
   readonly isClockTrusted: boolean;
-  /** The time at which the object was last changed, by the API server's clock. */
+  /** The time of the object's last change, from its metadata. It is used only while the clock is not trusted. */
   readonly changedAtSeconds: number;
 }
 
@@ -72,11 +75,11 @@ export function decideKnownEnvelope(facts: KnownFacts): EnvelopeOutcome | undefi
   const isUsable =
     findSecretProblem(target, binding) === undefined && (newest.to === 'service') === (binding.keyHeldBy === 'Service');
   if (!isUsable) return undefined;
-  if (latest.state !== 'DESTROYED') return describeStored(binding, newest, latest.ver);
+  if (!facts.isNewestPurged) return describeStored(binding, newest, latest.ver);
   if (latest.ver === newest.ver) return undefined;
   return refuse(
     'Purged',
-    `The secret was purged after a direct write had replaced this envelope's value, so the envelope is not stored again. Create a new envelope: ${formatCreateCommand(target)}`,
+    `This envelope's value was purged, and a direct write is newer, so the envelope is not stored again. Replace it with the output of: ${formatCreateCommand(target, latest.state === 'STORED' ? latest.ver : undefined)}`,
   );
 }
 
@@ -103,7 +106,7 @@ export function decideEnvelope(facts: EnvelopeFacts): StoreDecision | EnvelopePr
     findReplay(facts) ??
     findWriterProblem(facts, binding) ??
     findNewerValue(facts) ??
-    findTimeProblem(facts) ??
+    markEarly(findTimeProblem(facts)) ??
     planVersion(facts, binding)
   );
 }
@@ -182,7 +185,7 @@ function findDuplicate({ target, newestObject }: EnvelopeFacts): RefusedOutcome 
   );
 }
 
-function findWriterProblem(facts: EnvelopeFacts, binding: LiveBinding): RefusedOutcome | undefined {
+function findWriterProblem(facts: EnvelopeFacts, binding: LiveBinding): EnvelopeProblem | undefined {
   const { target, verified, isWriterRevoked, nowSeconds, isClockTrusted, changedAtSeconds } = facts;
   const { wrt: id } = verified.read.header;
   const fix = `have a listed writer create the envelope again: ${formatCreateCommand(target)}`;
@@ -198,6 +201,10 @@ function findWriterProblem(facts: EnvelopeFacts, binding: LiveBinding): RefusedO
   if (entry !== undefined && (entry.secrets.includes('*') || entry.secrets.includes(target.secret))) return undefined;
   const notAfter = binding.writers.identities.find(({ thumbprint }) => thumbprint === id)?.notAfter;
   if (entry === undefined && notAfter !== undefined) {
+    if (!isClockTrusted && changedAtSeconds < notAfter) {
+      const message = `The service does not trust its clock, so it cannot tell whether the notAfter of the writer ${id} has passed. Correct the clock, or extend notAfter`;
+      return wait('ClockInDoubt', message, pollSeconds);
+    }
     return refuse(
       'WriterExpired',
       `The binding allowed the writer ${id} only until ${formatTimestamp(notAfter)}. Extend the writer's notAfter, or ${fix}`,
@@ -211,21 +218,24 @@ function findWriterProblem(facts: EnvelopeFacts, binding: LiveBinding): RefusedO
 
 /** Refuses an envelope that was signed before the secret's newest envelope or latest direct write. */
 function findNewerValue(facts: EnvelopeFacts): RefusedOutcome | undefined {
-  const { target, verified, newest, latest } = facts;
+  const { target, verified, newest, latest, firstSeenSeconds } = facts;
   if (isRestoring(facts)) return undefined;
   const { iat } = verified.read.header;
+  // An envelope from a fast clock was really signed before it was first seen. If its own time counted, it would undo
+  // every write until then.
+  const signed = firstSeenSeconds === undefined ? iat : Math.min(iat, firstSeenSeconds - 1);
   const describe = (newer: string, seconds: number): RefusedOutcome =>
     refuse(
       'Superseded',
-      `This envelope was signed at ${formatTimestamp(iat)}, and ${newer} at ${formatTimestamp(seconds)}. An envelope must be newer than the value that it replaces. Check the writer's clock, and create the envelope again: ${formatCreateCommand(target)}`,
+      `This envelope was signed ${signed === iat ? 'at' : 'no later than'} ${formatTimestamp(signed)}, and ${newer} at ${formatTimestamp(seconds)}. An envelope must be newer than the value that it replaces. Check the writer's clock, and create the envelope again: ${formatCreateCommand(target)}`,
     );
-  if (newest !== undefined && iat <= newest.iat) {
+  if (newest !== undefined && signed <= newest.iat) {
     return findDuplicate(facts) ?? describe(`the envelope of version ${newest.ver} was signed`, newest.iat);
   }
   if (latest === undefined) return undefined;
   // An envelope for keepers or readers is stored unchanged, so its signing time must also be an unused version number.
   const isVersionUsed = verified.form === 'holders' && iat <= latest.ver;
-  const isBeforeDirectWrite = latest.ver !== newest?.ver && iat < latest.at;
+  const isBeforeDirectWrite = latest.ver !== newest?.ver && signed < latest.at;
   if (!isVersionUsed && !isBeforeDirectWrite) return undefined;
   return describe(
     `version ${latest.ver} was ${latest.state === 'DESTROYED' ? 'purged' : 'written directly'}`,
@@ -234,7 +244,7 @@ function findNewerValue(facts: EnvelopeFacts): RefusedOutcome | undefined {
 }
 
 /** Delays an envelope from the future. Once stored, it would supersede every envelope that is signed until then. */
-function findTimeProblem(facts: EnvelopeFacts): EnvelopeProblem | undefined {
+function findTimeProblem(facts: EnvelopeFacts): WaitingOutcome | undefined {
   const { target, verified, nowSeconds, isClockTrusted, changedAtSeconds } = facts;
   const { iat } = verified.read.header;
   const earliest = iat - lifetimes.issuedAtSkew;
@@ -245,14 +255,18 @@ function findTimeProblem(facts: EnvelopeFacts): EnvelopeProblem | undefined {
       Math.min(earliest - nowSeconds, maxWaitSeconds),
     );
   }
-  // The server distrusts its clock for a day after a restore. Envelopes must work then, so the API server's clock may
-  // confirm the signing time instead.
+  // The server distrusts its clock for a day after a restore. Envelopes must work then, so the times in the object's
+  // metadata may confirm the signing time instead. They guard against wrong clocks, not against a dishonest writer.
   if (isClockTrusted || earliest <= changedAtSeconds) return undefined;
   return wait(
     'ClockInDoubt',
     `The service does not trust its clock, and the envelope's signing time is later than its last change in Kubernetes. Correct the clocks, and create the envelope again: ${formatCreateCommand(target)}`,
     pollSeconds,
   );
+}
+
+function markEarly(outcome: WaitingOutcome | undefined): WaitingOutcome | undefined {
+  return outcome && { ...outcome, isEarly: true };
 }
 
 /** Checks whether the envelope is the secret's newest value, and was destroyed by a purge. */

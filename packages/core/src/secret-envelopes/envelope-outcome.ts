@@ -63,6 +63,8 @@ export interface WaitingOutcome {
   readonly message: string;
   /** When to try again. It is absent if the controller is notified when the condition ends. */
   readonly retrySeconds?: number;
+  /** Whether an authorised writer's envelope waits only because its signing time seems to be in the future. */
+  readonly isEarly?: true;
 }
 
 export type EnvelopeProblem = RefusedOutcome | WaitingOutcome;

@@ -1,11 +1,15 @@
 import { describe, expect, test } from '@jest/globals';
-import { encodeContent, generateOpeningKey, getSealingKey, secretMapType } from '@letterlock/crypto';
+import { encodeContent, generateOpeningKey, getSealingKey, hash43, secretMapType, signJws } from '@letterlock/crypto';
 import {
+  decodeBase64url,
+  decodeUtf8,
+  encodeBase64url,
   encodeUtf8,
   limits,
   measureSecretEnvelope,
   parseCanonical,
   ProblemError,
+  typ,
   type SecretEnvelopeSpec,
 } from '@letterlock/protocol';
 import { auditPath } from '../audit/audit-trail.ts';
@@ -106,6 +110,8 @@ describe('storing an envelope', () => {
     world.keysets.set(id, { ...keeper.keyset, id, enc: otherKey });
     world.bind({ keyHeldBy: 'Reader', holders: [{ name: 'card', thumbprint: id }] });
     expect(await world.apply(await world.sign({ to: [otherKey] }))).toMatchObject({ state: 'stored' });
+    world.bind(forKeeper);
+    expect(await world.apply(await world.sign({ to: [otherKey] }))).toMatchObject({ reason: 'RecipientNotListed' });
     expect(world.keyRequests).toBe(0);
   });
 
@@ -289,6 +295,27 @@ describe('an envelope that must not be stored', () => {
     expect(await world.apply(await world.sign(exported))).toMatchObject({ reason: 'NotShared' });
   });
 
+  test("refuses another envelope's ciphertext that a listed writer has signed under its own header", async () => {
+    const world = new EnvelopeWorld();
+    const original = await world.sign();
+    world.bind(writtenBy({ thumbprint: stranger.id }));
+    const edit = (encoded: string, change: object): string =>
+      encodeBase64url(encodeUtf8(JSON.stringify({ ...JSON.parse(decodeUtf8(decodeBase64url(encoded))), ...change })));
+    const forged = edit(original.header, { wrt: stranger.id });
+    const eh = hash43(decodeBase64url(forged));
+    const move = (jwe: string): string => jwe.replace(/^[^.]+/, (head) => edit(head, { eh }));
+    const [payload, slots] = [move(original.payload), original.slots.map(move)];
+    const claims = { eh, ph: hash43(payload), sh: slots.map((slot) => hash43(slot)) };
+    const signed = {
+      signature: signJws({ typ: typ.envelope, key: stranger.sig, claims }),
+      writerKey: { ...stranger.sig.jwk },
+    };
+    expect(await world.apply({ ...original, ...signed, header: forged, payload, slots })).toMatchObject({
+      reason: 'Damaged',
+      message: expect.stringContaining('does not decrypt'),
+    });
+  });
+
   test('names the limit and the actual size of an oversized envelope', async () => {
     const world = new EnvelopeWorld();
     const spec = await world.sign({ values: { password: 'x'.repeat(150_000) } });
@@ -345,6 +372,9 @@ describe('an envelope that must not be stored', () => {
     expect(await world.apply(spec, { changedAtSeconds: now - 301 })).toMatchObject({ reason: 'ClockInDoubt' });
     world.bind(writtenBy({ notAfter: now + 10 }));
     expect(await world.apply(spec, { changedAtSeconds: now + 10 })).toMatchObject({ reason: 'WriterExpired' });
+    world.bind(writtenBy({ notAfter: now }));
+    expect(await world.apply(spec, { changedAtSeconds: now - 1 })).toMatchObject({ reason: 'ClockInDoubt' });
+    world.bind();
     expect(await world.apply(spec, { changedAtSeconds: now - 300 })).toMatchObject({ state: 'stored' });
   });
 });
@@ -408,6 +438,18 @@ describe('the order of values', () => {
     expect(await world.readPassword()).toBe('second');
     world.bind(writtenBy({ thumbprint: stranger.id }));
     expect(await world.apply(leaked)).toMatchObject(replayed);
+  });
+
+  test.each<{ name: string; write: (world: EnvelopeWorld) => Promise<unknown> }>([
+    { name: 'a direct write', write: (world) => world.writeDirectly() },
+    { name: 'another envelope', write: async (world) => world.apply(await world.sign()) },
+  ])('does not let an envelope from a fast clock undo $name that came after it was seen', async ({ write }) => {
+    const world = new EnvelopeWorld();
+    const early = await world.sign({ iat: world.clock.nowSeconds() + 3600 });
+    expect(await world.apply(early)).toMatchObject({ reason: 'SignedInFuture' });
+    await write(world);
+    world.clock.advance(7200);
+    expect(await world.apply(early)).toMatchObject({ reason: 'Superseded' });
   });
 
   test('names the object that holds the newer envelope', async () => {
@@ -491,6 +533,11 @@ describe('after a purge', () => {
     await world.writeDirectly();
     await world.purge();
     expect(await world.apply(spec)).toMatchObject({ state: 'refused', reason: 'Purged' });
+    await world.writeDirectly();
+    expect(await world.apply(spec)).toMatchObject({
+      reason: 'Purged',
+      message: expect.stringMatching(/--from-version 3$/),
+    });
   });
 });
 

@@ -51,7 +51,8 @@ import {
   type EnvelopeTarget,
 } from './envelope-outcome.ts';
 import { openContent } from './open-content.ts';
-import { findVersionFrom, newestEnvelopes, readHistory, type ReadHistory } from './secret-history.ts';
+import { findFirstSeen, findVersionFrom, recordFirstSeen, storedEnvelopes } from './seen-envelopes.ts';
+import { newestEnvelopes, readHistory, type ReadHistory } from './secret-history.ts';
 import { verifySpec, type VerifiedEnvelope } from './verify-spec.ts';
 
 export interface SecretEnvelopesOptions extends AuditedStore {
@@ -76,7 +77,7 @@ export interface EnvelopeRequest {
   readonly uid: string;
   /** The object's digest, from `digestEnvelopeSpec`. */
   readonly digest: string;
-  /** The time at which the object was last changed, by the API server's clock. */
+  /** The time of the object's last change, from its metadata. It is used only while the clock is not trusted. */
   readonly changedAtSeconds: number;
   /** Fetches the `spec` that has this digest. It is not called for an envelope that is already stored. */
   readonly loadSpec: () => Promise<SecretEnvelopeSpec>;
@@ -125,8 +126,9 @@ export class SecretEnvelopes {
       const known = decideKnownEnvelope({ ...history, target, digest, binding });
       if (known !== undefined) return known;
       spec ??= await request.loadSpec();
-      const verified = verifySpec(spec, target, this.#listHolders(target));
-      if ('state' in verified) return verified;
+      const parsed = verifySpec(spec, target, this.#listHolders(target));
+      if ('state' in parsed) return parsed;
+      const verified = await this.#correctForm(parsed, target);
       const decision = await this.#decide(request, verified, history);
       return decision.state === 'store' ? this.#store({ request, verified, decision, history }) : decision;
     });
@@ -135,29 +137,49 @@ export class SecretEnvelopes {
   async #decide(
     { target, digest, changedAtSeconds, findSibling }: EnvelopeRequest,
     verified: VerifiedEnvelope,
-    { newest, latest }: ReadHistory,
+    history: ReadHistory,
   ): Promise<StoreDecision | EnvelopeProblem> {
     const { bindings, identities, clock, support } = this.#options;
     const { header, eh } = verified.read;
-    const isOld = newest !== undefined && newest.digest !== digest && header.iat <= newest.iat;
-    const earlier = isOld ? await findVersionFrom(this.#options, header.path, eh) : undefined;
+    const { newest } = history;
+    const name = { path: header.path, eh };
+    const isOther = newest !== undefined && newest.digest !== digest;
+    const earlier = isOther ? await findVersionFrom(this.#options, name) : undefined;
+    const firstSeenSeconds = await findFirstSeen(this.#options, name);
     const isWriterRevoked = await identities.isRevoked(header.wrt);
-    return decideEnvelope({
+    const [nowSeconds, isClockTrusted] = [clock.nowSeconds(), clock.certainSeconds() !== undefined];
+    const decision = decideEnvelope({
+      ...history,
       target,
       digest,
-      newest,
-      latest,
       verified,
       earlier,
+      firstSeenSeconds,
       isWriterRevoked,
+      nowSeconds,
+      isClockTrusted,
       changedAtSeconds,
       binding: bindings.findBinding(target.namespace, target.binding),
       holderIds: this.#listHolders(target),
-      newestObject: isOld ? findSibling(newest.digest) : undefined,
+      newestObject: isOther ? findSibling(newest.digest) : undefined,
       trustDomain: support.trustDomain,
-      nowSeconds: clock.nowSeconds(),
-      isClockTrusted: clock.certainSeconds() !== undefined,
     });
+    if (decision.state === 'waiting' && decision.isEarly === true) {
+      await recordFirstSeen(this.#options, name, isClockTrusted ? nowSeconds : Math.min(nowSeconds, changedAtSeconds));
+    }
+    return decision;
+  }
+
+  /**
+   * Recognises an envelope for an identity with a single key that the binding no longer lists. Its slot looks like one
+   * for the envelope key, and the status would wrongly call its value exposed.
+   */
+  async #correctForm(verified: VerifiedEnvelope, target: EnvelopeTarget): Promise<VerifiedEnvelope> {
+    if (verified.form !== 'new' || this.#listHolders(target).length === 0) return verified;
+    const { identities } = this.#options;
+    const id = verified.read.slotKids[0]!;
+    const isIdentity = (await identities.currentKeyset(id)) !== undefined || (await identities.isRevoked(id));
+    return isIdentity ? { ...verified, form: 'holders' } : verified;
   }
 
   #listHolders({ namespace, binding }: EnvelopeTarget): readonly string[] {
@@ -225,7 +247,11 @@ export class SecretEnvelopes {
       const { then } = buildWriteChange(barrier, { ...record, ...slotKey }, envelope, history.entry);
       // These conditions replace those of a direct write, which require a new version number. A purged envelope for
       // keepers or readers returns under its own number, because that number is signed.
-      const stored: Change = { compare: history.unchanged, then: [...then, newestEnvelopes.put(barrier, newest)] };
+      const puts = [
+        newestEnvelopes.put(barrier, newest),
+        storedEnvelopes.put(barrier, { eh: verified.read.eh, path, v: 1, ver }),
+      ];
+      const stored: Change = { compare: history.unchanged, then: [...then, ...puts] };
       const change = isPublished(path, bindings) ? withWriteNotice(stored, barrier, path) : stored;
       return (await commitChange(store, audit, [buildAuditFacts(approved)], change)).isApplied;
     });

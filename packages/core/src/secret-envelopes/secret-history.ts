@@ -34,6 +34,8 @@ export const newestEnvelopes = new RecordKind(
 /** The stored facts about a secret that decide whether an envelope may become its next version. */
 export interface SecretHistory {
   readonly newest: NewestEnvelope | undefined;
+  /** Whether a purge has destroyed the version that holds the newest envelope's value. */
+  readonly isNewestPurged: boolean;
   readonly latest: Pick<VersionRecord, 'ver' | 'state' | 'at' | 'recipients'> | undefined;
 }
 
@@ -56,24 +58,10 @@ export function readHistory(place: EncryptedStore, path: string): Promise<ReadHi
     const newest = await newestEnvelopes.read(place, { path });
     // Read again if another envelope was stored between the reads.
     if ((newest.value?.ver ?? 0) > (ver ?? 0)) return undefined;
+    const own =
+      newest.value === undefined || newest.value.ver === ver ? latest : await versions.read(place, newest.value);
+    const isNewestPurged = newest.value !== undefined && own?.value?.state === 'DESTROYED';
     const unchanged = [entry.unchanged, newest.unchanged, ...(latest === undefined ? [] : [latest.unchanged])];
-    return { newest: newest.value, latest: latest?.value, entry, unchanged };
+    return { newest: newest.value, isNewestPurged, latest: latest?.value, entry, unchanged };
   });
-}
-
-/**
- * Finds the highest version that was stored from an envelope. It reads every version of the secret.
- * @param headerHash - The hash of the envelope's header.
- * @throws 'unavailable'
- */
-export async function findVersionFrom(
-  place: EncryptedStore,
-  path: string,
-  headerHash: string,
-): Promise<VersionRecord | undefined> {
-  let found: VersionRecord | undefined;
-  for await (const { value } of versions.every(place, toKeySegment(path))) {
-    if (value.sourceEnvelope === headerHash && value.ver > (found?.ver ?? 0)) found = value;
-  }
-  return found;
 }

@@ -16,7 +16,7 @@ export interface CachedEnvelope {
   };
   readonly target: EnvelopeTarget;
   readonly digest: string;
-  /** The time of the last change by anyone but the controller, by the API server's clock. */
+  /** The time of the last change by anyone but the controller. The API server sets it, but an editor can override it. */
   readonly changedAtSeconds: number;
   readonly status: Partial<EnvelopeStatus>;
 }
