@@ -62,6 +62,7 @@ class RealRequests:
             "listSecrets": lambda _: Request({}, {"after": "db", "limit": 10, "path": "fuzz"}),
             "secretVersions": lambda _: Request({}, {"limit": 10, "path": self._write_secret()}),
             "secretReaders": lambda _: Request({}, {"path": self._write_secret(), "ver": 1}),
+            "prepareVersion": lambda _: Request({}, {"path": "k8s/shop/orders-db/db", "from": {"ver": 1}}),
             "revocations": lambda _: Request({}, {"ids": [self._identity.id]}),
             "listGrants": lambda _: Request({}, {"after": {"path": "a", "who": self._identity.id}, "limit": 10}),
             "destroySecret": lambda _: Request({}, {"path": self._write_secret(), "ver": 1}),

@@ -57,6 +57,7 @@ REACHED: dict[str, tuple[set[int], set[int], set[int]]] = {
     "listSecrets": ({401}, {200, 400}, {403, 400}),
     "secretVersions": ({401}, {200, 400}, {403, 400}),
     "secretReaders": ({401}, {200, 400}, {403, 400}),
+    "prepareVersion": ({401}, {403, 400}, {403, 400}),
     "revocations": ({401}, {200, 400}, {200, 400}),
     "listGrants": ({401}, {403, 400}, {200, 400}),
     "destroySecret": ({401}, {200, 400}, {403, 400}),

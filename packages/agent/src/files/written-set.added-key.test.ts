@@ -2,7 +2,7 @@
 import { describe, expect, test } from '@jest/globals';
 import type { BindingDelivery, PodDelivery } from '@letterlock/protocol';
 import { createValues } from '../testing/values.ts';
-import { WrittenSet, type DeliveredSecret, type WrittenSetOptions } from './written-set.ts';
+import { WrittenSet, type DeliveredSecret, type WriteFiles, type WrittenSetOptions } from './written-set.ts';
 
 const secret = { binding: 'orders', secret: 'db' };
 
@@ -19,7 +19,7 @@ function start({ pod, delivery = {} }: Way, values: Readonly<Record<string, stri
   const [files, warnings] = [new Map<string, string>(), [] as string[]];
   const set = new WrittenSet({
     pod: { files: [], ...pod },
-    write: (...groups) => {
+    write: (...groups: Parameters<WriteFiles>) => {
       for (const { path, content } of groups.flat()) files.set(path, Buffer.from(content).toString());
     },
     log: { info: () => undefined, warn: (text: string) => warnings.push(text) },

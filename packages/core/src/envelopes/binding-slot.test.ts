@@ -49,6 +49,7 @@ function keysOf(key: OpeningKey | undefined = bindingKey): BindingSlotKeys & { a
   return {
     asked,
     findRefusal: () => Promise.resolve(undefined),
+    findWritersKey: () => Promise.reject(new Error('Not used in these tests')),
     findOpeningKey: (binding, keyId) => {
       asked.push(binding);
       return Promise.resolve(key?.thumbprint === keyId ? key : undefined);

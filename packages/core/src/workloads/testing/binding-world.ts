@@ -97,6 +97,7 @@ export class BindingWorld {
     this.keys = new BindingKeys(common);
     const counted: BindingSlotKeys = {
       findRefusal: (binding, keyId) => this.keys.findRefusal(binding, keyId),
+      findWritersKey: (binding) => this.keys.findWritersKey(binding),
       findOpeningKey: (binding, keyId, number) => {
         this.asked += 1;
         return this.keys.findOpeningKey(binding, keyId, number);
