@@ -76,8 +76,13 @@ export function buildManifest(wanted: WantedBinding): BindingManifest {
  */
 export function buildIncompleteManifest(wanted: WantedBinding): BindingManifest {
   const manifest = buildManifest({ ...wanted, asSecret: undefined, recipients: [] });
-  const serviceAccountNames = wanted.serviceAccounts.length === 0 ? [placeholderAccount] : wanted.serviceAccounts;
+  const serviceAccountNames = listIncompleteAccounts(wanted);
   return { ...manifest, spec: { ...manifest.spec, workload: { serviceAccountNames, podSelector: noPods } } };
+}
+
+/** Returns the ServiceAccounts that the incomplete form lists, for which the first value is written. */
+export function listIncompleteAccounts({ serviceAccounts }: WantedBinding): readonly string[] {
+  return serviceAccounts.length === 0 ? [placeholderAccount] : serviceAccounts;
 }
 
 /** Checks whether a binding still has the form of `buildIncompleteManifest`, because a command was interrupted. */

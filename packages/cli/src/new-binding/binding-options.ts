@@ -10,7 +10,7 @@ export const newBindingOptions = {
   '--recipient <name...>': 'other identities that may read the values, as ids or pinned names',
   '--writer <name...>': 'identities that may write the secret besides you, as ids or pinned names',
   '--replace-retained':
-    'if a deleted binding with this name has retained values, write the new values as their next version',
+    'if a deleted binding with this name has retained values, write the new values as their next version. Recipients can then read the retained versions too',
   '--dry-run <strategy>':
     'none, client or server. Both client and server change nothing, and server also has the API server validate the binding. Without a strategy: client',
 } as const satisfies OptionSpecs;

@@ -68,6 +68,28 @@ describe('createBinding()', () => {
     expect(cluster.binding?.spec).toEqual(buildManifest(wanted).spec);
   });
 
+  /** Runs an action when the command waits for the binding, which is before it writes. */
+  function interfere(action: () => void): void {
+    cluster.refuse = ([command]) => {
+      if (command === 'wait') action();
+      return undefined;
+    };
+  }
+
+  test('writes nothing if the binding changes while the command runs', async () => {
+    interfere(() => cluster.put(buildManifest(wanted)));
+
+    await expect(create()).rejects.toThrow('was changed while this command ran');
+    await expect(cluster.listVersions()).rejects.toMatchObject({ code: 'not_found' });
+  });
+
+  test('does not finish the binding if the value was written for another ServiceAccount', async () => {
+    interfere(() => cluster.setServiceAccounts(['orders', 'spy']));
+
+    await expect(create()).rejects.toThrow(/also written for \S+\/sa\/spy,/);
+    expect(cluster.specs).toHaveLength(1);
+  });
+
   test('writes only the value if a matching binding has none', async () => {
     cluster.put(buildManifest(wanted));
 

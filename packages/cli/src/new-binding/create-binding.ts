@@ -27,6 +27,7 @@ import {
   buildIncompleteManifest,
   buildManifest,
   isIncomplete,
+  listIncompleteAccounts,
   type BindingManifest,
   type WantedBinding,
 } from './binding-manifest.ts';
@@ -40,7 +41,9 @@ export interface Creation {
   readonly replacesRetained: boolean;
 }
 
-type StoredBinding = Binding & { readonly metadata: { readonly creationTimestamp?: string } };
+type StoredBinding = Binding & {
+  readonly metadata: { readonly creationTimestamp?: string; readonly generation?: number };
+};
 type Version = Awaited<ReturnType<LetterlockClient['secretVersions']>>[number];
 
 /** Shorter than the timeout of kubectl's process, so that the error names the condition. */
@@ -127,8 +130,9 @@ export async function createBinding(
     if (current !== undefined && !isNew) throw createExistingValueError(wanted, current);
     const isOwn = existing !== undefined && isFromEarlierRun(current, stored, connected.identity.id);
     if (current !== undefined && !isOwn && !creation.replacesRetained) await refuseRetained(creation);
+    await requireUnchanged(creation, stored);
     const ver = await write(creation, connected, (versions[0]?.ver ?? 0) + 1);
-    if (isNew) await finish(creation, stored);
+    await (isNew ? finish(creation, stored) : annotate(creation));
     noteTransient(context, connected.client);
     return { ver, isNew };
   } catch (error) {
@@ -162,7 +166,10 @@ function findDifference(existing: StoredBinding, wanted: WantedBinding): string 
   if (!isSame(secret.keys, wanted.keys)) return `lists the keys ${secret.keys.join(', ')}`;
   if (!isSame(binding.serviceAccountNames, wanted.serviceAccounts)) return 'lists other ServiceAccounts';
   if (!isSame(listIds(binding.recipients), listIds(wanted.recipients))) return 'lists other recipients';
+  const writers = listIds(binding.writers.identities);
+  if (!listIds(wanted.writers).every((id) => writers.includes(id))) return 'does not list every given writer';
   const isSameClaim =
+    (secret.asSecret?.type ?? 'Opaque') === (wanted.asSecret?.type ?? 'Opaque') &&
     secret.asSecret?.name === wanted.asSecret?.name &&
     (secret.asSecret?.isPublished ?? false) === (wanted.asSecret?.publish ?? false);
   return isSameClaim ? undefined : 'has a different asSecret';
@@ -186,7 +193,32 @@ async function listVersions({ context, wanted }: Creation, connected: Connected)
 async function write({ context, wanted, values }: Creation, { client }: Connected, ver: number): Promise<number> {
   const { namespace, binding, secret } = wanted;
   const options = { namespace, binding, secret, values, ver, keyHeldBy: 'Service', signal: context.signal } as const;
-  return (await untilBindingKnown(context, () => client.writeBindingSecret(options))).ver;
+  const { recipients } = await untilBindingKnown(context, () => client.writeBindingSecret(options));
+  const accounts = listIncompleteAccounts(wanted);
+  const others = recipients.filter((id) => !accounts.some((name) => id.endsWith(`/sa/${name}`)));
+  if (others.length === 0) return ver;
+  throw new CommandError(
+    'integrity',
+    `Version ${ver} of ${secret} was also written for ${others.join(', ')}, because someone edited the binding during the write`,
+    'find out who edited it, and treat the values as exposed to those ServiceAccounts',
+  );
+}
+
+/** Stops if another run has finished the binding since it was read, or if someone has given it other ServiceAccounts. */
+async function requireUnchanged({ kubectl, wanted }: Creation, { metadata }: StoredBinding): Promise<void> {
+  const now = await read<StoredBinding>(kubectl, [bindingResource, wanted.binding, '-n', wanted.namespace]);
+  if (now?.metadata.uid === metadata.uid && now?.metadata.generation === metadata.generation) return;
+  throw new CommandError(
+    'unavailable',
+    `Cannot write the value: SecretBinding ${formatPlace(wanted)} was changed while this command ran`,
+    'check who changed it, and run the command again',
+  );
+}
+
+async function annotate({ kubectl, wanted: { namespace, binding, annotations = {} } }: Creation): Promise<void> {
+  const pairs = Object.entries(annotations).map(([key, value]) => `${key}=${value}`);
+  if (pairs.length > 0)
+    await change(kubectl, namespace, ['annotate', bindingResource, binding, '--overwrite', ...pairs]);
 }
 
 async function finish({ context, kubectl, wanted }: Creation, stored: StoredBinding): Promise<void> {
@@ -195,8 +227,11 @@ async function finish({ context, kubectl, wanted }: Creation, stored: StoredBind
   await waitUntilAccepted(kubectl, wanted).catch((error: unknown) => context.output.warn(toExitReport(error).line));
 }
 
-async function refuseRetained({ kubectl, wanted }: Creation): Promise<never> {
+async function refuseRetained({ context, kubectl, wanted }: Creation): Promise<never> {
   await change(kubectl, wanted.namespace, ['delete', bindingResource, wanted.binding, '--wait=false']);
+  context.output.warn(
+    'The check for retained values has restarted their retention period, with the default of 168h. To retain them for longer, recreate their binding',
+  );
   throw createRetainedError(wanted);
 }
 
@@ -253,9 +288,10 @@ async function replaceSpec(
   manifest: BindingManifest,
   ...more: string[]
 ): Promise<StoredBinding> {
-  // Test the uid instead of the resourceVersion, which changes whenever the controller updates the status.
+  // Test the generation instead of the resourceVersion, which changes whenever the controller updates the status.
   const patch = [
     { op: 'test', path: '/metadata/uid', value: metadata.uid },
+    { op: 'test', path: '/metadata/generation', value: metadata.generation },
     { op: 'add', path: '/metadata/annotations', value: { ...metadata.annotations, ...manifest.metadata.annotations } },
     { op: 'replace', path: '/spec', value: manifest.spec },
   ];

@@ -140,6 +140,13 @@ describe('a dry run of importSecret()', () => {
     expect(cluster.warnings).toEqual([expect.stringMatching(/gain access.*: pod\/b$/)]);
   });
 
+  test('names the keys that a ServiceAccount gains although its workloads do not use them', async () => {
+    const env = [{ name: 'USER', valueFrom: { secretKeyRef: { name, key: 'user' } } }];
+    await run({ workloads: [pod('a', buildSpec('a', { containers: [{ name: 'app', env }] }))] });
+
+    expect(cluster.warnings).toEqual([expect.stringMatching(/ServiceAccount a gains access.*: password$/)]);
+  });
+
   test('publishes the type and the labels, but no annotation, because it may contain the values', async () => {
     const annotations = { 'kubectl.kubernetes.io/last-applied-configuration': 'hunter2', note: 'hunter2' };
     const labels = { team: 'a', 'app.kubernetes.io/managed-by': 'Helm' };
@@ -208,13 +215,15 @@ describe('importSecret()', () => {
     expect([first.isImported, [...read.values.get('password')!.expose()]]).toEqual([true, [...binary]]);
   });
 
-  test('only reports in a second run, and warns if the Secret has changed', async () => {
+  test('only reports in a second run, and withholds the deletion if the Secret has changed', async () => {
     setStatus();
     expect(await run({ options, workloads })).toMatchObject({ isImported: false, state: 'Deletable' });
     expect(cluster.warnings).toEqual([]);
 
-    await run({ options, workloads, metadata: { resourceVersion: '2' } });
-    expect(cluster.warnings).toEqual([expect.stringContaining('modified after the import')]);
+    const secret = { data: { user: '', added: '' } };
+    const changed = await run({ options, workloads, secret, metadata: { resourceVersion: '2' } });
+    expect(changed.state).toBe('InUse');
+    expect(describeSteps(changed)).toMatch(/modified after the import.*lacks the keys added[^]*imported-from=u\/2/);
     expect(await cluster.listVersions()).toEqual([1]);
   });
 

@@ -16,6 +16,7 @@ import { findUses, type SecretUses } from './find-uses.ts';
 import { listSteps, type Progress } from './list-steps.ts';
 import { planImport } from './plan-import.ts';
 import { readNamespace, type NamespaceContents, type Secret } from './read-namespace.ts';
+import type { Step } from './secret-manager.ts';
 
 export interface ImportOptions {
   readonly context: Context;
@@ -59,10 +60,10 @@ export async function importSecret(options: ImportOptions): Promise<ImportReport
   const claiming = findClaim(contents, options);
   if (claiming !== undefined && hasValue(claiming.object, claiming.claim)) {
     const { object, claim } = claiming;
-    checkEarlierImport(options, object, claim, secret);
+    checkEarlierImport(options, object, claim);
     const manifest = { apiVersion: `${kubernetesGroup}/v1alpha1`, kind: 'SecretBinding' } as const;
     return {
-      ...listSteps(secret, claim, uses, describeFailure(object, 'Populated')),
+      ...listSteps(secret, claim, uses, listRepairs(object, claim, secret)),
       claim,
       uses,
       manifest: { ...manifest, metadata: { name: claim.binding.name, namespace }, spec: object.spec ?? {} },
@@ -144,8 +145,8 @@ function hasValue({ status }: Binding, { secret }: BindingClaim): boolean {
   return !isLost && asItems(secrets).some((each) => each['name'] === secret && each['latestVersion'] !== undefined);
 }
 
-/** Refuses options that a report would silently ignore, and warns if the binding may not have the Secret's values. */
-function checkEarlierImport(options: ImportOptions, object: Binding, claim: BindingClaim, secret?: Secret): void {
+/** Refuses options that a report would silently ignore, and warns if the publisher has a problem. */
+function checkEarlierImport(options: ImportOptions, object: Binding, claim: BindingClaim): void {
   const { output } = options.context;
   const { binding } = claim;
   const place = `${binding.namespace}/${binding.name}`;
@@ -157,15 +158,26 @@ function checkEarlierImport(options: ImportOptions, object: Binding, claim: Bind
     );
   const failure = describeFailure(object, 'Published');
   if (failure?.startsWith('SecretExists') === false) output.warn(`SecretBinding ${place} reports ${failure}`);
-  if (secret === undefined || secret.metadata.annotations?.[`${kubernetesGroup}/adopt`] !== undefined) return;
-  if (secret.metadata.ownerReferences?.some(({ kind }) => kind === 'SecretBinding') === true) return;
+}
+
+/** Lists the steps without which deleting the Secret could lose values. */
+function listRepairs(object: Binding, claim: BindingClaim, secret: Secret | undefined): readonly Step[] {
+  const { namespace, name } = claim.binding;
+  const failure = describeFailure(object, 'Populated');
+  const steps: Step[] =
+    failure === undefined ? [] : [{ text: `Fix the binding, which reports ${failure}`, commands: [] }];
   const imported = object.metadata.annotations?.[importedAnnotation];
-  if (imported === formatRevision(secret)) return;
+  if (secret === undefined || imported === formatRevision(secret)) return steps;
   const cause =
-    imported === undefined ? 'The binding was not created by this command' : 'The Secret was modified after the import';
-  output.warn(
-    `${cause}, so their values may differ. To change the binding's values, run "letterlock secret update ${claim.secret} --binding ${place}"`,
+    imported === undefined ? 'The values of the binding were not imported' : 'The Secret was modified after the import';
+  const missing = Object.keys(secret.data ?? {}).filter((key) => !claim.keys.includes(key));
+  const effect = missing.length === 0 ? 'the values may differ' : `the binding lacks the keys ${missing.join(', ')}`;
+  const update = `letterlock secret update ${claim.secret} --binding ${namespace}/${name}`;
+  const confirm = suggestKubectl(
+    `-n ${namespace} annotate lsb ${name} --overwrite ${importedAnnotation}=${formatRevision(secret)}`,
   );
+  const text = `${cause}, and ${effect}. Write what the binding needs with "${update}", and then confirm that it is current`;
+  return [...steps, { text, commands: [confirm] }];
 }
 
 function formatRevision({ metadata }: Secret): string {

@@ -26,17 +26,20 @@ const rollingKinds: ReadonlySet<string> = new Set(['Deployment', 'StatefulSet', 
  * Lists the remaining steps of an import.
  * @param secret - The Secret object, or undefined if it has been deleted.
  * @param claim - The claim of the binding that stands in for the Secret.
- * @param problem - Why the binding cannot deliver its values, if it cannot.
+ * @param repairs - The steps without which the binding does not deliver the Secret's values.
  */
 export function listSteps(
   secret: Secret | undefined,
   claim: BindingClaim,
   uses: SecretUses,
-  problem?: string,
+  repairs: readonly Step[] = [],
 ): Progress {
-  if (claim.isPublished) return listAdoptionSteps(secret, claim);
+  if (claim.isPublished) {
+    const { state, steps: adoption } = listAdoptionSteps(secret, claim);
+    return { state, steps: state === 'Published' ? adoption : [...repairs, ...adoption] };
+  }
   const steps = [
-    ...(problem === undefined ? [] : [{ text: `Fix the binding, which reports ${problem}`, commands: [] }]),
+    ...repairs,
     ...uses.objectUses.map((use) => ({
       text: `Only a Secret object can serve this use, so remove it or set asSecret.publish in the binding: ${use}`,
       commands: [],

@@ -79,6 +79,13 @@ export function planImport(request: ImportRequest): ImportPlan {
       'give the workloads that use the Secret their own ServiceAccount, or accept this with --service-account default',
     );
   for (const account of serviceAccounts) {
+    const references = uses.users.flatMap((user) => (user.serviceAccount === account ? user.references : []));
+    const isPartial = references.length > 0 && references.every(({ keys }) => keys.length > 0);
+    const unused = [...values.keys()].filter((key) => references.every(({ keys }) => !keys.includes(key)));
+    if (isPartial && unused.length > 0)
+      warnings.push(
+        `The ServiceAccount ${account} gains access to keys that its workloads do not use: ${unused.join(', ')}`,
+      );
     if (sharing(account) !== '')
       warnings.push(
         `These workloads do not use the Secret, but gain access to its values because they run as the ServiceAccount ${account}: ${sharing(account)}`,

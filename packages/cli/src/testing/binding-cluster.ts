@@ -54,7 +54,7 @@ export class BindingCluster implements AsyncDisposable {
     const refusal = this.refuse(words);
     if (refusal !== undefined) return failed(refusal);
     const [command, resource = '', name] = words;
-    if (words.includes('--dry-run=server') || command === 'wait') return ok();
+    if (words.includes('--dry-run=server') || command === 'wait' || command === 'annotate') return ok();
     if (command === 'create') this.put(JSON.parse(input) as StoredObject);
     else if (command === 'patch') this.#patch(words.find((word) => word.startsWith('--patch='))!);
     else if (command === 'delete') this.put(undefined);
@@ -66,14 +66,23 @@ export class BindingCluster implements AsyncDisposable {
 
   /** Stores or deletes the binding. The service retains the values of a deleted binding. */
   put(object: StoredObject | undefined): void {
-    const defaults = { uid: 'uid', generation: 1, creationTimestamp: new Date(Date.now() - 1000).toISOString() };
-    this.binding = object && { ...object, metadata: { ...defaults, ...object.metadata } };
+    const defaults = { uid: 'uid', creationTimestamp: new Date(Date.now() - 1000).toISOString() };
+    this.binding = object && {
+      ...object,
+      metadata: { ...defaults, ...object.metadata, generation: this.specs.length + 1 },
+    };
     this.#service.bindings.bindings.clear();
     if (object === undefined) return;
     this.specs.push(object.spec);
     const binding = readBinding(this.binding);
     if ('fault' in binding) throw new Error(`The binding is invalid: ${binding.fault}`);
     this.#service.bindings.put({ ...binding, selectsPod: () => true });
+  }
+
+  /** Changes the ServiceAccounts that the service sees, as an edit would that kubectl has not shown yet. */
+  setServiceAccounts(serviceAccountNames: readonly string[]): void {
+    const { bindings } = this.#service;
+    bindings.put({ ...bindings.findBinding('shop', 'orders-db')!, serviceAccountNames });
   }
 
   connect(identity = this.identity): Connected {
@@ -95,7 +104,9 @@ export class BindingCluster implements AsyncDisposable {
   }
 
   #patch(option: string): void {
-    const [, annotations, spec] = JSON.parse(option.slice('--patch='.length)) as readonly { readonly value: unknown }[];
+    const [, , annotations, spec] = JSON.parse(option.slice('--patch='.length)) as readonly {
+      readonly value: unknown;
+    }[];
     this.put({ metadata: { ...this.binding!.metadata, annotations: annotations!.value }, spec: spec!.value });
   }
 }
