@@ -24,6 +24,7 @@ test.each([
   { name: 'every authenticated user by default', values: {}, groups: ['system:authenticated'] },
   { name: 'only the listed groups', values: { kubectlAccess: { groups: ['teams'] } }, groups: ['teams'] },
   { name: 'nobody if the list is empty', values: { kubectlAccess: { groups: [] } }, groups: [] },
+  { name: 'nobody if the list is null', values: { kubectlAccess: { groups: null } }, groups: [] },
 ])('grants access to $name', ({ values, groups }) => {
   const bindings = renderAccess(values).filter(({ kind }) => kind.endsWith('Binding'));
   const binding = { subjects: groups.map((name) => ({ kind: 'Group', name })) };

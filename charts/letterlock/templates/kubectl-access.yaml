@@ -1,5 +1,9 @@
 {{- $labels := include "letterlock.labels" . }}
-{{- $groups := dig "groups" (list "system:authenticated") (.Values.kubectlAccess | default dict) }}
+{{- /* The key is absent with --reuse-values from an older chart. Helm drops a null list, which must mean nobody. */}}
+{{- $groups := list "system:authenticated" }}
+{{- if hasKey .Values "kubectlAccess" }}
+{{- $groups = (.Values.kubectlAccess | default dict).groups }}
+{{- end }}
 {{- $pods := list }}
 {{- range $index := until (int (include "letterlock.replicas" .)) }}
 {{- $pods = append $pods (printf "%s-%d" (include "letterlock.server" $) $index) }}

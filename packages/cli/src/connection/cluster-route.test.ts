@@ -39,6 +39,7 @@ interface Cluster {
   /** kubectl's error for each resource that cannot be read. */
   readonly failures?: Readonly<Record<string, string>>;
   readonly trust?: string;
+  readonly pins?: object;
 }
 
 function setUp(home: Home, cluster: Cluster = {}) {
@@ -74,6 +75,7 @@ function setUp(home: Home, cluster: Cluster = {}) {
   const warnings: string[] = [];
   const context = {
     signal: new AbortController().signal,
+    knownServers: { all: () => cluster.pins ?? {} },
     folders: { config: home.config },
     settings: async () => ({ trust }),
     output: { warn: (text: string) => warnings.push(text) },
@@ -175,6 +177,13 @@ describe('openClusterRoute()', () => {
     await readFingerprint(home);
     await readFingerprint(home, { uid: 'uid-2', replicas: [other.port], keys: [other.key] });
     await expect(readFingerprint(home)).resolves.toBe(genuine.fingerprint);
+  });
+
+  test('warns on first use if the user has pinned only other fingerprints', async () => {
+    using home = createHome();
+    const { open, warnings } = setUp(home, { pins: { 'https://localhost:8443': other } });
+    (await open())[Symbol.dispose]();
+    expect(warnings).toEqual([expect.stringContaining('not one that you have pinned')]);
   });
 
   test('warns when a transient installation has restarted', async () => {

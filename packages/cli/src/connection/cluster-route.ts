@@ -1,7 +1,7 @@
 /**
  * Reaches the service through kubectl, and verifies it against the fingerprint that the cluster publishes.
  *
- * The fingerprints that are pinned for addresses play no part here, because the services of different clusters share
+ * The fingerprints that are pinned for addresses decide nothing here, because the services of different clusters share
  * the same addresses. Instead, the file `known-clusters.json` records the fingerprint of each installation.
  * @module
  */
@@ -110,7 +110,10 @@ async function checkContinuity(context: Context, service: ClusterService, finger
   const installation = `${service.uid}/${service.isTransient ? 'transient' : 'durable'}`;
   const before = file.read()[installation];
   if (before === fingerprint) return;
-  if (before !== undefined && service.isTransient)
+  const pinned = Object.values(context.knownServers.all()).map((server) => server.fingerprint);
+  if (before === undefined && trust === undefined && pinned.length > 0 && !pinned.includes(fingerprint))
+    warn(`The service in kubectl's cluster has the fingerprint ${fingerprint}, which is not one that you have pinned.`);
+  else if (before !== undefined && service.isTransient)
     warn(
       'The service has restarted since you last used it. It is transient, so it has a new fingerprint and has lost the values that were written before.',
     );

@@ -21,6 +21,7 @@ export interface Route extends Disposable {
  * 1. An address from a flag, a variable or a profile.
  * 2. kubectl's cluster, if the command runs as `kubectl letterlock` or names a namespace.
  * 3. kubectl's cluster, if the command has --context or --kubeconfig and that cluster lets the user find the service.
+ *    If addresses are remembered, the service must have one of their fingerprints.
  * 4. An address that `trust add` remembered.
  * 5. kubectl's cluster, if there is a kubeconfig.
  * @param cluster - The command's cluster options, or undefined if the command has nothing to do with a cluster.
@@ -36,13 +37,28 @@ export async function openRoute(context: Context, cluster?: NamespaceChoice): Pr
   if (mayUseRemembered && (choice.context ?? choice.kubeconfig) === undefined) return openAddressRoute(context);
   const { createClusterAccess, openClusterRoute } = await import('./cluster-route.ts');
   try {
-    return await context.progress('Connecting through kubectl', openClusterRoute(context, createClusterAccess(choice)));
+    const opening = openClusterRoute(context, createClusterAccess(choice));
+    const route = await context.progress('Connecting through kubectl', opening);
+    return mayUseRemembered ? requireRemembered(context, route) : route;
   } catch (error) {
     // Never fall back after a failed verification, which the user must see.
     const isUnreached = error instanceof CommandError && error.exit !== 'integrity';
     if (mayUseRemembered && isUnreached) return openAddressRoute(context);
     throw error;
   }
+}
+
+/** Closes the route and throws unless it leads to a remembered service, so that --context cannot bypass a pin. */
+function requireRemembered({ knownServers }: Context, route: Route): Route {
+  const { fingerprint } = route;
+  if (fingerprint === undefined || knownServers.remembered().some((each) => each.fingerprint === fingerprint))
+    return route;
+  route[Symbol.dispose]();
+  throw new CommandError(
+    'integrity',
+    `Cannot trust the service in kubectl's cluster: its fingerprint ${fingerprint} is not that of a remembered address`,
+    "to use this cluster's service, run the command through the kubectl plugin; to use a remembered service, give --address",
+  );
 }
 
 async function openAddressRoute(context: Context): Promise<Route> {

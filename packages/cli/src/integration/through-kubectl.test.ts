@@ -21,6 +21,7 @@ function useKubectl(home: Home, { isStuck = false, isInstalled = true } = {}): R
   const script = `#!/bin/sh
 case "$*" in
   *clusterroles*) ${isInstalled ? role : "echo '(NotFound)' >&2; exit 1"} ;;
+  *'config view'*) echo shop ;;
   *port-forward*) echo $$ > pid.new; mv pid.new pid; ${isStuck ? ':' : forwarding}; exec sleep 60 ;;
   *) echo 'Error from server (Forbidden)' >&2; exit 1 ;;
 esac
@@ -48,8 +49,8 @@ async function hasForwardExited(home: Home): Promise<boolean> {
   return false;
 }
 
-function rememberAddress(home: Home): void {
-  const { address, fingerprint } = service.server;
+function rememberAddress(home: Home, fingerprint = service.server.fingerprint): void {
+  const { address } = service.server;
   const known = new KnownServersFile(home.config);
   known.put(address, { fingerprint, instance: '', trustDomain: 'test.example', pinnedAt: 1 });
   known.remember([address], [], true);
@@ -73,6 +74,21 @@ test.each([
   rememberAddress(home);
   const { stdout } = await runCli([...words.split(' '), '--json'], useKubectl(home, { isInstalled }));
   expect(JSON.parse(stdout)).toMatchObject({ address: route === 'kubectl' ? clusterOrigin : service.server.address });
+});
+
+test('refuses the service of --context if the remembered address has another fingerprint', async () => {
+  using home = createHome();
+  rememberAddress(home, 'A'.repeat(43));
+  const { status } = await runCli(['status', '--context', 'prod'], useKubectl(home));
+  expect(status).toBe(8);
+  await expect(hasForwardExited(home)).resolves.toBe(true);
+});
+
+test("uses kubectl's cluster, not a remembered address, for a binding in the context's namespace", async () => {
+  using home = createHome();
+  rememberAddress(home);
+  await runCli(['secret', 'versions', 'db', '--binding', 'orders'], useKubectl(home));
+  expect(existsSync(home.path('pid'))).toBe(true);
 });
 
 test.each(['SIGTERM', 'SIGKILL'] as const)('stops kubectl when the command receives %s', async (signal) => {

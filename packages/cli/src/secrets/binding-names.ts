@@ -10,6 +10,8 @@ export { isDnsLabel };
 
 /**
  * Resolves `NAMESPACE/NAME`, or a `NAME` in the namespace of `-n` or of the kubeconfig context.
+ * @param choice - The command's options. A namespace from the context is stored in them, as if the user had given `-n`,
+ * so that `connect` chooses the service in that context's cluster and not a remembered address.
  * @param option - The option or argument that holds the text, for the error message.
  * @throws A usage error if the text is invalid, or if it names a different namespace from `-n`.
  */
@@ -25,7 +27,11 @@ export async function resolveBindingPlace(
       'for example: shop/orders-db',
     );
   const [first = '', binding] = parts;
-  if (binding === undefined) return { namespace: await resolveNamespace(choice), binding: first };
+  if (binding === undefined) {
+    const namespace = await resolveNamespace(choice);
+    Object.assign(choice, { namespace });
+    return { namespace, binding: first };
+  }
   if (choice.namespace === undefined || choice.namespace === first) return { namespace: first, binding };
   throw createUsageError(`Cannot use ${option}: it names a different namespace from -n`, 'leave out one of them');
 }

@@ -1,6 +1,6 @@
 /**
  * The ConfigMap in which the service lists the values that it retains from a namespace's deleted bindings. The list is
- * only informative: nothing is decided from it.
+ * only informative: users can edit it, so no security decision may depend on it.
  * @module
  */
 import { array, integer, oneOf, openObject, optional, text } from '../encoding/shape.ts';

@@ -94,6 +94,17 @@ describe('the ConfigMap letterlock-retained', () => {
     await expect(read()).resolves.toBe('mine');
   });
 
+  test('is recreated if a user made it immutable', async () => {
+    const { api, publisher, takeQueued } = start();
+    const body = { metadata: { name: 'letterlock-retained' }, immutable: true, data: { 'retained.json': 'false' } };
+    await api.send({ method: 'POST', path: collection, body });
+    await takeQueued();
+    await publisher.reconcile('shop');
+    const stored = await api.send({ method: 'GET', path });
+    expect(getField(stored, 'immutable')).toBeUndefined();
+    expect(getField(stored, 'data', 'retained.json')).toContain('orders-db');
+  });
+
   test('is not changed while the cache of bindings is stale', async () => {
     const { facts, publisher, takeQueued, read } = start();
     await publisher.reconcile('shop');

@@ -62,16 +62,18 @@ export function createRetainedPublisher(view: ControllerView, enqueue: (namespac
     const retained = await sources.listRetained(namespace, mayExist);
     if (!world.isCurrent()) return retrySeconds;
     const published = findPublished(namespace);
+    const path = buildApiPath({ apiVersion: 'v1', resource: 'configmaps', namespace, name });
     if (retained.length === 0) {
-      // Do not delete a ConfigMap of this name that a user created.
+      // The service takes over a user's ConfigMap of this name only when it has something to list.
       if (published?.metadata.labels?.[managedBy] !== 'letterlock') return undefined;
-      const path = buildApiPath({ apiVersion: 'v1', resource: 'configmaps', namespace, name });
       await ignoreStatus(api.send({ method: 'DELETE', path }), 404);
       return undefined;
     }
     const text = JSON.stringify(buildRetainedList(retained));
     if (getField(published, 'data', entry) === text && published?.metadata.labels?.[managedBy] === 'letterlock')
       return undefined;
+    // An immutable ConfigMap would show a false list for good.
+    if (published?.['immutable'] === true) await ignoreStatus(api.send({ method: 'DELETE', path }), 404);
     const metadata = { name, namespace, labels: { [managedBy]: 'letterlock' } };
     const object = { apiVersion: 'v1', kind: 'ConfigMap', metadata, data: { [entry]: text } };
     // The values of a deleted namespace are retained too, but there is nowhere to list them.
