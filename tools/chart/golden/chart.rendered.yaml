@@ -71,8 +71,6 @@
 #+ /metadata/annotations/letterlock.dev/replicas: "5"
 #+ /metadata/annotations/letterlock.dev/fingerprint: "AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA"
 --- # rbac.authorization.k8s.io/v1 ClusterRole /letterlock-server
-# transient:
-#+ /rules: {"apiGroups":[""],"resources":["configmaps"],"resourceNames":["letterlock-retained"],"verbs":["create","delete","list","patch","watch"]}
 # everything:
 #+ /rules: {"apiGroups":[""],"resources":["pods/eviction"],"verbs":["create"]}
 #- /rules: {"apiGroups":["admissionregistration.k8s.io"],"resources":["mutatingwebhookconfigurations"],"resourceNames":["letterlock-injector"],"verbs":["get"]}
