@@ -2527,10 +2527,12 @@ spec:
       name: shared
     - expression: 'oldObject == null ? [] : oldObject.spec.?workload.?shareEarlierValuesWith.orValue([]).filter(n, n in oldObject.spec.workload.serviceAccountNames)'
       name: formerShared
+    - expression: object.spec.?workload.?shareEarlierValuesWith.orValue([]).exists(n, oldObject == null || !(n in oldObject.spec.?workload.?shareEarlierValuesWith.orValue([])))
+      name: addsName
     - expression: 'oldObject == null ? [] : oldObject.spec.?recipients.orValue([]).map(r, r.thumbprint)'
       name: formerRecipients
   validations:
-    - expression: variables.shared.all(n, n in variables.formerShared) || variables.mayCreatePods
+    - expression: (!variables.addsName && variables.shared.all(n, n in variables.formerShared)) || variables.mayCreatePods
       message: 'letterlock: you need permission to create pods in this namespace to share earlier values with a ServiceAccount. Leave its name out of spec.workload.shareEarlierValuesWith, and it receives only later writes'
     - expression: object.spec.?keyHeldBy.orValue('') == 'Reader' || object.spec.?recipients.orValue([]).all(r, r.thumbprint in variables.formerRecipients) || variables.mayCreatePods
       message: 'letterlock: you need permission to create pods in this namespace to add a key to spec.recipients, unless keyHeldBy is Reader'

@@ -452,6 +452,10 @@ export const attacks: Readonly<Record<string, readonly Attempt[]>> = {
       run: editBinding([add('workload/serviceAccountNames/-', 'later')]),
     },
     {
+      title: 'a user who may not create pods shares earlier values with a ServiceAccount that is not listed yet',
+      run: editBinding([add('workload/shareEarlierValuesWith/-', 'worker')]),
+    },
+    {
       title: 'a user who may not create pods creates a binding that shares earlier values',
       run: createBinding({ workload: { serviceAccountNames: ['thief'], shareEarlierValuesWith: ['thief'] } }),
     },

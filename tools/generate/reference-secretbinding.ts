@@ -85,7 +85,8 @@ updated:
 
 The policy leaves the list alone if your manifest sets it, or if the request itself changes it. To add a ServiceAccount
 that receives only later writes, set \`shareEarlierValuesWith: []\` in the manifest. To withdraw a name that the policy
-added, remove it with \`kubectl edit\`. The policy does nothing when a binding is created, so set the list in the manifest
+added, remove it with \`kubectl edit\`. With a GitOps tool, only a list in the manifest withdraws a name for good, because
+the policy adds the name again whenever the tool restores the ServiceAccount. The policy does nothing when a binding is created, so set the list in the manifest
 if it must survive deleting and recreating the binding.
 
 Helm and Argo CD detect whether the cluster serves such policies. If you install the output of \`helm template\`, set the

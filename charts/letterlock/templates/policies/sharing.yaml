@@ -2,7 +2,8 @@
 {{- /*
 A user who may create pods can already obtain every value of the namespace, by running a pod with the right ServiceAccount.
 Only such a user may therefore extend access to stored values. A name in shareEarlierValuesWith has no effect until it is
-also in serviceAccountNames, so the policy compares the names that are in both lists.
+also in serviceAccountNames, so the policy compares the names that are in both lists. It also checks new names that have
+no effect yet, because a privileged user who adds that ServiceAccount later would share the values without knowing it.
 */}}
 {{- $mayCreatePods := dict "name" "mayCreatePods" "expression" "authorizer.group('').resource('pods').namespace(request.namespace).check('create').allowed()" }}
 {{- $shared := "%[1]s.spec.?workload.?shareEarlierValuesWith.orValue([]).filter(n, n in %[1]s.spec.workload.serviceAccountNames)" }}
@@ -12,9 +13,10 @@ also in serviceAccountNames, so the policy compares the names that are in both l
     $mayCreatePods
     (dict "name" "shared" "expression" (printf $shared "object"))
     (dict "name" "formerShared" "expression" (printf "oldObject == null ? [] : %s" (printf $shared "oldObject")))
+    (dict "name" "addsName" "expression" "object.spec.?workload.?shareEarlierValuesWith.orValue([]).exists(n, oldObject == null || !(n in oldObject.spec.?workload.?shareEarlierValuesWith.orValue([])))")
     (dict "name" "formerRecipients" "expression" "oldObject == null ? [] : oldObject.spec.?recipients.orValue([]).map(r, r.thumbprint)"))
   "validations" (list
-    (dict "expression" "variables.shared.all(n, n in variables.formerShared) || variables.mayCreatePods"
+    (dict "expression" "(!variables.addsName && variables.shared.all(n, n in variables.formerShared)) || variables.mayCreatePods"
       "message" (print $needs "share earlier values with a ServiceAccount. Leave its name out of spec.workload.shareEarlierValuesWith, and it receives only later writes"))
     (dict "expression" "object.spec.?keyHeldBy.orValue('') == 'Reader' || object.spec.?recipients.orValue([]).all(r, r.thumbprint in variables.formerRecipients) || variables.mayCreatePods"
       "message" (print $needs "add a key to spec.recipients, unless keyHeldBy is Reader"))

@@ -42,7 +42,7 @@ describe('a ServiceAccount that was added after the write', () => {
     const { Populated } = decide({ workload: { ...workload, serviceAccountNames: ['orders', 'worker', 'cron'] } });
     expect(Populated).toMatchObject({
       reason: 'RewriteNeeded',
-      message: `db was written before a ServiceAccount was added to the binding (cron). Write new values with "${write}", or share the stored values as a user who may create pods: kubectl -n shop patch secretbinding orders-db --type merge -p '{"spec":{"workload":{"shareEarlierValuesWith":["worker","cron"]}}}'`,
+      message: `db was written before a ServiceAccount was added to the binding (cron). Write new values with "${write}", or check who added the ServiceAccount and share the stored values as a user who may create pods: kubectl -n shop patch secretbinding orders-db --type merge -p '{"spec":{"workload":{"shareEarlierValuesWith":["worker","cron"]}}}'`,
     });
   });
 

@@ -95,7 +95,7 @@ function describeMissingAccounts(
   const write = formatWriteCommand(`${namespace}/${name}`, secret);
   if (!canShare) return `${cause}: ${write}`;
   const patch = JSON.stringify({ spec: { workload: { shareEarlierValuesWith: [...sharedWith, ...lacking] } } });
-  return `${cause}. Write new values with "${write}", or share the stored values as a user who may create pods: kubectl -n ${namespace} patch secretbinding ${name} --type merge -p '${patch}'`;
+  return `${cause}. Write new values with "${write}", or check who added the ServiceAccount and share the stored values as a user who may create pods: kubectl -n ${namespace} patch secretbinding ${name} --type merge -p '${patch}'`;
 }
 
 /**
