@@ -143,6 +143,16 @@ describe('with keyHeldBy: Pod', () => {
     expect(await cluster.read('app')).toEqual({ ...first, user: 'other' });
   });
 
+  test('a rollback needs --ver unless the previous version directly precedes the signed latest one', async () => {
+    await addRecipient(cluster.writer.id);
+    await cluster.write('app', first);
+    await update({ user: 'other' });
+    expect((await rollBack()).stdout).toMatch(/^from +version 1$/m);
+    using client = cluster.createClient(cluster.writer);
+    await client.writeBindingSecret({ ...place, to: [cluster.writer.id], values: toBytes(first), ver: 9 });
+    expect(await rollBack()).toMatchObject({ status: 2, stderr: expect.stringContaining('--ver') });
+  });
+
   test('a new recipient receives the stored values only when --to names it', async () => {
     await addRecipient(cluster.writer.id);
     await cluster.write('app', first);
@@ -163,6 +173,8 @@ describe('with keyHeldBy: Pod', () => {
     await cluster.patch('app', [{ op: 'remove', path: '/spec/writers/identities/1' }]);
     expect(await read()).toMatchObject({ status: 8, stdout: '' });
     expect((await read({}, stranger.id)).stdout).toBe('first');
+    const pods = [{ namespace, name: 'rotator', secrets: ['db'] }];
+    await cluster.patch('app', [{ op: 'add', path: '/spec/writers/serviceAccounts', value: pods }]);
     expect(await update({ user: 'other' })).toMatchObject({
       status: 8,
       stderr: expect.stringContaining('--trust-writer'),

@@ -1,6 +1,6 @@
 /** Changes single keys of a binding's secret, or restores an earlier version, without knowing the other values. @module */
 import type { BindingSecretName, ChangedBindingSecret } from '@letterlock/client';
-import { formatBindingPath } from '@letterlock/protocol';
+import { formatBindingPath, isProblemError, ProblemError } from '@letterlock/protocol';
 import type { BindingSpec } from '../binding-write/binding-object.ts';
 import { warnOfLeftOut, warnOfStoppedKeepers } from '../binding-write/explain-holders.ts';
 import { warnOfVariables } from '../binding-write/warn-of-variables.ts';
@@ -57,7 +57,7 @@ export async function rollBackSecret(
   const holders = resolveHolders(session, place);
   if (spec !== undefined) requireListedKeys(place, spec, 'roll back', [...values.keys()], []);
   const rollBack = async (): Promise<ChangedBindingSecret> => {
-    const ver = change.ver ?? (await findPreviousVersion(session, place));
+    const ver = change.ver ?? (await findPreviousVersion(session, place, holders));
     return connected.client.rollbackBindingSecret({
       ...place,
       ...holders.options,
@@ -128,7 +128,7 @@ export function warnOfUnshared(
 }
 
 /** Returns the binding's ServiceAccounts whose pods cannot receive a version. */
-export function listUnservedAccounts(
+function listUnservedAccounts(
   { keyHeldBy, workload }: BindingSpec,
   { recipients }: ChangedBindingSecret,
 ): readonly string[] {
@@ -139,16 +139,30 @@ export function listUnservedAccounts(
   );
 }
 
-async function findPreviousVersion({ context, connected }: BindingSession, place: BindingSecretName): Promise<number> {
+async function findPreviousVersion(
+  { context, connected }: BindingSession,
+  place: BindingSecretName,
+  { options }: ResolvedHolders,
+): Promise<number> {
   const { namespace, binding, secret } = place;
   const path = formatBindingPath(namespace, binding, secret);
   const [, ...earlier] = await connected.client.secretVersions(path, { signal: context.signal });
   const previous = earlier.find(({ st }) => st === 'STORED');
-  if (previous !== undefined) return previous.ver;
-  throw new CommandError(
-    'gone',
-    `Cannot roll back ${secret}: no earlier version is stored`,
-    `see "${suggest(`secret versions ${secret} --binding ${namespace}/${binding}`)}"`,
+  const see = `see "${suggest(`secret versions ${secret} --binding ${namespace}/${binding}`)}"`;
+  if (previous === undefined)
+    throw new CommandError('gone', `Cannot roll back ${secret}: no earlier version is stored`, see);
+  if (options.keyHeldBy === 'Service') return previous.ver;
+  // The list is not signed, so a compromised service could name a leaked version as the previous one.
+  using latest = await connected.client
+    .readBindingSecret({ ...place, signal: context.signal })
+    .catch((error: unknown) => {
+      if (!isProblemError(error) || error.code !== 'not_found') throw error;
+      throw new ProblemError('denied', { reason: 'holder_needed', cause: error });
+    });
+  if (previous.ver === latest.ver - 1) return previous.ver;
+  throw createUsageError(
+    `Cannot roll back ${secret}: only the service says that version ${previous.ver} is the one before version ${latest.ver}`,
+    `${see}, and choose the version with --ver`,
   );
 }
 

@@ -8,9 +8,9 @@ const values = { password: 'first', user: 'orders' };
 const source = { binding: 'app', secret: 'db' };
 let cluster: BindingCommands;
 
-const copy = (ver?: number) =>
+const copy = (ver?: number, shareWith: readonly string[] = []) =>
   cluster.run('reports', (session) =>
-    copySecret(session, { namespace, binding: 'reports', secret: 'db' }, { ...source, ver }),
+    copySecret(session, { namespace, binding: 'reports', secret: 'db' }, { ...source, ver }, shareWith),
   );
 const readSpec = () => cluster.bindings.get('reports')!.spec;
 const allow = (value: object) =>
@@ -28,17 +28,31 @@ describe('copySecret()', () => {
   test.each([
     { name: 'an existing binding', isDeleted: false },
     { name: 'a deleted binding', isDeleted: true },
-  ])('copies from $name to all ServiceAccounts, and leaves the spec as it was', async ({ isDeleted }) => {
+  ])('copies from $name to the named ServiceAccounts, and leaves the spec as it was', async ({ isDeleted }) => {
     const before = readSpec();
     if (isDeleted) cluster.delete('app');
-    expect((await copy()).stdout).toMatch(/from +version 1 of db of shop\/app\n.*\/sa\/orders\n.*\/sa\/reports\n/);
+    expect((await copy(undefined, ['reports'])).stdout).toMatch(
+      /from +version 1 of db of shop\/app\n.*\/sa\/orders\n.*\/sa\/reports\n/,
+    );
     expect(await cluster.read('reports')).toEqual(values);
     expect(readSpec()).toEqual(before);
   });
 
+  test('shares with no ServiceAccount that the user has not named', async () => {
+    const { stdout, stderr } = await copy();
+    expect(stdout).toContain('/sa/orders');
+    expect(stdout).not.toContain('/sa/reports');
+    expect(stderr).toContain('The pods of reports cannot receive this version');
+    await cluster.create('reports', { workload: { serviceAccountNames: ['planted'] } });
+    expect(await copy()).toMatchObject({ status: 4, stderr: expect.stringContaining('--share-with planted') });
+  });
+
   test('removes the permission after a failed copy', async () => {
     const before = readSpec();
-    expect(await copy(9)).toMatchObject({ status: 5, stderr: expect.stringContaining('no version 9 of db') });
+    expect(await copy(9, ['reports'])).toMatchObject({
+      status: 5,
+      stderr: expect.stringContaining('no version 9 of db'),
+    });
     expect(readSpec()).toEqual(before);
   });
 

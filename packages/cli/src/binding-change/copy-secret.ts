@@ -5,7 +5,7 @@ import { listsWriter, type BindingSpec, type CopySource } from '../binding-write
 import { CommandError, createUsageError } from '../errors/exit-status.ts';
 import { suggest } from '../errors/suggested-commands.ts';
 import { readBindingObject } from './binding-api.ts';
-import { listUnservedAccounts, reportChange } from './change-secret.ts';
+import { reportChange } from './change-secret.ts';
 import { allowsCopy, retryUntilAllowed, suggestDisallowing, withCopyPermission } from './copy-permission.ts';
 import { explainChange, readReason } from './explain-change.ts';
 import { requireVersionedSecret, resolveHolders, type ResolvedHolders } from './resolve-holders.ts';
@@ -20,11 +20,16 @@ export interface CopiedVersion extends CopySource {
   readonly spec: BindingSpec | undefined;
 }
 
-/** Writes a version of another secret as the next version of `place`, and prints the result. */
+/**
+ * Writes a version of another secret as the next version of `place`, and prints the result.
+ * @param shareWith - The ServiceAccounts that receive the copy although the source was not written for them. The user
+ * must name them, because someone who may not create pods can have added a ServiceAccount to the destination.
+ */
 export async function copySecret(
   session: BindingSession,
   place: BindingSecretName,
   from: Omit<CopiedVersion, 'spec'>,
+  shareWith: readonly string[] = [],
 ): Promise<void> {
   const { context, connected, kubectl, spec } = session;
   const { namespace, binding, secret } = place;
@@ -40,17 +45,39 @@ export async function copySecret(
     requireCopyable(place, spec, source);
     requireWriter(place, spec, connected.identity.id, [secret]);
   }
+  const accounts = spec?.keyHeldBy === 'Service' ? (spec.workload?.serviceAccountNames ?? []) : [];
+  if (!shareWith.every((name) => accounts.includes(name)))
+    throw createUsageError(
+      `Cannot use --share-with: it takes only ServiceAccounts that ${namespace}/${binding} lists, and needs keyHeldBy: Service`,
+      accounts.length === 0 ? 'leave it out' : `choose from ${accounts.join(', ')}`,
+    );
   const copy = (): Promise<ChangedBindingSecret> => storeCopy(session, place, source, holders);
   const isAllowed = spec !== undefined && allowsCopy(spec, secret, from);
-  const copying =
-    spec?.keyHeldBy === 'Service' && !isAllowed ? allowAndCopy(session, place, spec, source, copy) : copy();
+  const permission = {
+    sources: new Map([[secret, { binding: from.binding, secret: from.secret }]]),
+    accounts: shareWith,
+  };
+  const needsPermission = spec?.keyHeldBy === 'Service' && (!isAllowed || shareWith.length > 0);
+  const copying = needsPermission ? withCopyPermission(session, place, permission, copy) : copy();
   const written = await context.progress('Copying', copying).catch((error: unknown) => {
+    if (readReason(error) === 'earlier_values_not_shared' && accounts.length > 0)
+      throw new CommandError(
+        'denied',
+        `Cannot copy to ${secret}: the source was not written for all ServiceAccounts of ${namespace}/${binding}`,
+        `if their pods should receive it, add --share-with ${accounts.join(' ')}`,
+        error,
+      );
     throw explainCopy(session, place, source, holders, error);
   });
   reportChange(session, place, holders, written, `${from.secret} of ${namespace}/${from.binding}`);
-  if (isAllowed)
+  if (!isAllowed || needsPermission) return;
+  context.output.note(
+    `The binding already allowed this copy, and still does. If that is no longer needed: ${suggestDisallowing(place, spec, secret)}`,
+  );
+  const shared = spec.workload?.shareEarlierValuesWith ?? [];
+  if (shared.length > 0)
     context.output.note(
-      `The binding already allowed this copy, and still does. If that is no longer needed: ${suggestDisallowing(place, spec, secret)}`,
+      `It also shares earlier values with ${shared.join(', ')}. If a copy was killed before it could remove such a name from shareEarlierValuesWith: ${suggestEdit(place)}`,
     );
 }
 
@@ -140,30 +167,4 @@ function requireCopyable(
     `Cannot copy: ${name} has keyHeldBy: ${source.spec.keyHeldBy} and ${namespace}/${binding} has keyHeldBy: ${keyHeldBy}, and a copy never changes whether the service can read a value`,
     'write a new value to the destination instead',
   );
-}
-
-/**
- * Copies under a temporary permission. Sharing earlier values with a ServiceAccount applies to all secrets of the
- * destination, so the permission names only the ServiceAccounts that the source turns out not to have.
- */
-async function allowAndCopy(
-  session: BindingSession,
-  place: BindingSecretName,
-  spec: BindingSpec,
-  source: CopiedVersion,
-  copy: () => Promise<ChangedBindingSecret>,
-): Promise<ChangedBindingSecret> {
-  const sources = new Map([[place.secret, { binding: source.binding, secret: source.secret }]]);
-  const all = spec.workload?.serviceAccountNames ?? [];
-  const { serviceAccountNames = [], shareEarlierValuesWith = [] } = source.spec?.workload ?? {};
-  const isNew = (name: string): boolean => !serviceAccountNames.includes(name) || shareEarlierValuesWith.includes(name);
-  // The ServiceAccounts of a deleted binding are unknown, so the first attempt shares with none.
-  const accounts = source.spec === undefined ? [] : all.filter(isNew);
-  const written = await withCopyPermission(session, place, { sources, accounts }, copy).catch((error: unknown) => {
-    if (readReason(error) !== 'earlier_values_not_shared') throw error;
-    return undefined;
-  });
-  const unserved = written === undefined ? all : listUnservedAccounts(spec, written);
-  if (written !== undefined && unserved.length === 0) return written;
-  return withCopyPermission(session, place, { sources, accounts: [...new Set([...accounts, ...unserved])] }, copy);
 }

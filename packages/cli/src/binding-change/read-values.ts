@@ -24,7 +24,6 @@ export async function readBindingValues(
   const { isWriterAllowed, explain } = buildWriterCheck(context, from);
   const stated = parseKeyHeldBy(flags);
   if (spec !== undefined) requireStatedHolder(place, stated, spec.keyHeldBy);
-  if (spec?.secrets !== undefined) requireVersionedSecret(place, spec);
   // A service that holds the key chooses what a reader decrypts, so the service is never asked whether it holds it.
   const holder = (stated ?? spec?.keyHeldBy) === 'Service' ? ({ keyHeldBy: 'Service' } as const) : {};
   const reading = connected.client.readBindingSecret({
@@ -35,6 +34,7 @@ export async function readBindingValues(
     signal: context.signal,
   });
   const read = await context.progress('Reading', reading).catch((error: unknown) => {
+    if (spec?.secrets !== undefined && isProblemError(error)) requireVersionedSecret(place, spec);
     throw explainReadFailure(session, place, explain(error, 'find out who wrote the secret'));
   });
   const { wrt } = read.header;

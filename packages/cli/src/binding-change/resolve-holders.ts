@@ -6,7 +6,7 @@
  */
 import type { BindingSecretName } from '@letterlock/client';
 import type { KeyHolder } from '@letterlock/protocol';
-import { mayHaveWritten, type BindingSpec } from '../binding-write/binding-object.ts';
+import { listsWriter, type BindingSpec } from '../binding-write/binding-object.ts';
 import {
   chooseHolders,
   parseKeyHeldBy,
@@ -26,7 +26,7 @@ export const holderOptions = {
   '--to <name...>':
     'with keyHeldBy: Pod or Reader: all keepers and recipients to encrypt to; default: those that can already decrypt the stored values',
   '--trust-writer <name...>':
-    "with keyHeldBy: Pod or Reader: also carry over values that these identities wrote; default: only you and the binding's writers",
+    'with keyHeldBy: Pod or Reader: also carry over values that these identities wrote; default: only you and the identities that the binding lists as writers',
 } as const satisfies OptionSpecs;
 
 export interface ResolvedHolders {
@@ -88,7 +88,7 @@ export function resolveHolders(
   let refused: string | undefined;
   const isWriterAllowed = (id: string): boolean => {
     const isAllowed =
-      trusted.includes(id) || (source.spec !== undefined && mayHaveWritten(source.spec, source.secret, id));
+      trusted.includes(id) || (source.spec !== undefined && listsWriter(source.spec, source.secret, id));
     refused = isAllowed ? undefined : id;
     return isAllowed;
   };

@@ -1,18 +1,16 @@
 /** Copies the latest version of every secret from the old binding of a rename to the new one. @module */
-import type { BindingPlace } from '@letterlock/client';
+import type { BindingPlace, ChangedBindingSecret } from '@letterlock/client';
 import { formatBindingPath, isProblemError } from '@letterlock/protocol';
 import { patchBinding, waitUntilAccepted } from '../binding-change/binding-api.ts';
 import { warnOfUnshared } from '../binding-change/change-secret.ts';
 import { withCopyPermission } from '../binding-change/copy-permission.ts';
 import { explainCopy, storeCopy } from '../binding-change/copy-secret.ts';
-import { readReason } from '../binding-change/explain-change.ts';
 import { resolveHolders } from '../binding-change/resolve-holders.ts';
 import type { BindingSession } from '../binding-change/session.ts';
 import type { BindingObject } from '../binding-write/binding-object.ts';
 import { rememberHolders } from '../binding-write/write-to-binding.ts';
 import { runOrWarn } from '../errors/after-success.ts';
 import { CommandError, createUsageError } from '../errors/exit-status.ts';
-import { suggest } from '../errors/suggested-commands.ts';
 import { storeProgress, type RenameProgress } from './staged-binding.ts';
 
 /** The two bindings of a rename. */
@@ -38,7 +36,7 @@ export async function copyValues(rename: Rename, before: RenameProgress): Promis
   let progress = before;
   for (let round = 1; ; round += 1) {
     const due = await listDueSecrets(rename, progress);
-    if (due.size === 0) return progress;
+    if (due.length === 0) return progress;
     if (round > maxRounds)
       throw new CommandError(
         'unavailable',
@@ -46,8 +44,8 @@ export async function copyValues(rename: Rename, before: RenameProgress): Promis
         'pause the writers, and run the command again',
       );
     const copyAll = async (): Promise<void> => {
-      for (const [secret, read] of due) {
-        const written = await copyOne(rename, secret, read);
+      for (const secret of due) {
+        const { fromVersion: read, ver: written } = await copyOne(rename, secret);
         const next = {
           ...progress,
           copied: [...progress.copied.filter((each) => each.secret !== secret), { secret, read, written }],
@@ -57,7 +55,7 @@ export async function copyValues(rename: Rename, before: RenameProgress): Promis
       }
     };
     if (old.spec.keyHeldBy === 'Service') {
-      const sources = new Map(due.keys().map((secret) => [secret, { binding: from.binding, secret }]));
+      const sources = new Map(due.map((secret) => [secret, { binding: from.binding, secret }]));
       await withCopyPermission(session, to, { sources, accounts: [] }, copyAll);
     } else {
       await waitUntilAccepted(session, to);
@@ -66,10 +64,10 @@ export async function copyValues(rename: Rename, before: RenameProgress): Promis
   }
 }
 
-/** Returns the version to copy, for each secret that needs a copy. */
-async function listDueSecrets(rename: Rename, { copied }: RenameProgress): Promise<ReadonlyMap<string, number>> {
+/** Returns the names of the secrets that need a copy. */
+async function listDueSecrets(rename: Rename, { copied }: RenameProgress): Promise<readonly string[]> {
   const { session, from, to, old, isForced } = rename;
-  const due = new Map<string, number>();
+  const due: string[] = [];
   for (const { name, opens } of old.spec.secrets ?? []) {
     if (opens === 'Once') continue;
     const latest = await findLatestVersion(session, from, name);
@@ -83,13 +81,15 @@ async function listDueSecrets(rename: Rename, { copied }: RenameProgress): Promi
       );
     }
     const earlier = copied.find(({ secret }) => secret === name);
-    if (earlier?.read === latest) continue;
-    if (earlier !== undefined && !isForced && (await findLatestVersion(session, to, name)) !== earlier.written)
+    // Anyone who may edit the new binding can change the recorded progress, so check that the copy exists.
+    const stored = earlier && (await findLatestVersion(session, to, name));
+    if (earlier?.read === latest && stored !== undefined && stored >= earlier.written) continue;
+    if (stored !== undefined && stored !== earlier?.written && !isForced)
       throw createUsageError(
         `Cannot rename ${from.binding}: ${name} has been written in both ${from.binding} and ${to.binding} since it was copied`,
         `add --force to replace the value in ${to.binding} with the one in ${from.binding}; you can roll that back afterwards`,
       );
-    due.set(name, latest);
+    due.push(name);
   }
   return due;
 }
@@ -110,23 +110,19 @@ async function findLatestVersion(
   }
 }
 
-async function copyOne({ session, from, to, old }: Rename, secret: string, ver: number): Promise<number> {
+async function copyOne({ session, from, to, old }: Rename, secret: string): Promise<ChangedBindingSecret> {
   const { context, connected } = session;
   // Resolve the holders for the old name, so that the copy goes to the keepers and readers that this user accepted.
   const holders = resolveHolders(session, { ...from, secret });
   const place = { ...to, secret };
-  const source = { binding: from.binding, secret, ver, spec: old.spec };
+  // Name no version, so that the SDK refuses a service that presents an old version as the latest.
+  const source = { binding: from.binding, secret, spec: old.spec };
   const written = await context
     .progress(`Copying ${secret}`, storeCopy(session, place, source, holders))
     .catch((error: unknown) => {
-      if (readReason(error) === 'keys_differ')
-        throw createUsageError(
-          `Cannot rename ${from.binding}: ${secret} has no value for one of the keys that the binding lists`,
-          `add the value with "${suggest(`secret update ${secret} --binding ${from.namespace}/${from.binding}`)}", or remove the key from the binding`,
-        );
       throw explainCopy(session, place, source, holders, error);
     });
   warnOfUnshared(context, place, holders.chosen.ids ?? [], written);
   runOrWarn(context, () => rememberHolders(context, connected, place, holders.chosen));
-  return written.ver;
+  return written;
 }

@@ -1,5 +1,6 @@
 import { afterEach, beforeEach, describe, expect, jest, test } from '@jest/globals';
 import { createIdentity } from '@letterlock/client';
+import { retainedConfigMap } from '@letterlock/protocol';
 import type { BindingSpec } from '../binding-write/binding-object.ts';
 import { selectsPod } from '../kubernetes/objects.ts';
 import { BindingCommands, failed, namespace } from '../testing/binding-commands.ts';
@@ -67,14 +68,37 @@ describe('renameBinding()', () => {
     },
   );
 
-  test('stops while a secret has no value for one of its keys', async () => {
+  test.each([
+    { name: 'a staged binding', annotation: 'secret-1', value: 'old/db', says: 'the same ServiceAccounts' },
+    { name: 'an active binding', annotation: 'binding', value: 'old', says: 'the same spec' },
+  ])(
+    'does not continue with $name after a ServiceAccount was added to the old one',
+    async ({ annotation, value, says }) => {
+      await createOld();
+      cluster.objects['deployments'] = [deployment('orders', { [`letterlock.dev/${annotation}`]: value })];
+      await rename();
+      cluster.objects['deployments'] = [];
+      await cluster.patch('old', [{ op: 'add', path: '/spec/workload/serviceAccountNames/-', value: 'planted' }]);
+      expect(await rename()).toMatchObject({ status: 2, stderr: expect.stringContaining(says) });
+      expect(JSON.stringify(cluster.bindings.get('new'))).not.toContain('planted');
+    },
+  );
+
+  test('copies a secret that the recorded progress falsely lists as copied', async () => {
     await createOld();
-    await cluster.patch('old', [{ op: 'add', path: '/spec/secrets/0/keys/-', value: 'token' }]);
-    expect(await rename()).toMatchObject({
-      status: 2,
-      stderr: expect.stringContaining('secret update db --binding shop/old'),
-    });
-    expect(listSelecting()).toEqual(['old']);
+    const progress = { from: 'old', isActive: true, copied: [{ secret: 'db', read: 1, written: 1 }] };
+    await cluster.create('new', {}, { annotations: { 'letterlock.dev/rename': JSON.stringify(progress) } });
+    expect((await rename()).status).toBe(0);
+    expect(await cluster.read('new')).toEqual(values);
+  });
+
+  test('needs --force for a new name that has retained values', async () => {
+    await createOld();
+    const retained = JSON.stringify({ bindings: [{ name: 'new', secrets: [{ name: 'db', version: 1 }] }] });
+    const stdout = JSON.stringify({ data: { [retainedConfigMap.entry]: retained } });
+    cluster.intercept = (words) => (words[1] === 'configmap' ? { isOk: true, stdout, stderr: '' } : undefined);
+    expect(await rename()).toMatchObject({ status: 2, stderr: expect.stringContaining('are retained') });
+    expect((await rename(true)).status).toBe(0);
   });
 
   test('copies again if the old binding is written during the rename', async () => {

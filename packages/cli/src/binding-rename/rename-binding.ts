@@ -16,14 +16,17 @@ import { createNoBindingError, type BindingSession } from '../binding-change/ses
 import type { BindingObject } from '../binding-write/binding-object.ts';
 import { CommandError, createUsageError } from '../errors/exit-status.ts';
 import { suggest } from '../errors/suggested-commands.ts';
+import { fetchRetainedList } from '../kubernetes/retained-list.ts';
 import { copyValues, type Rename } from './copy-values.ts';
 import { findUsers, type BindingUsers } from './find-users.ts';
-import { handOverSecrets } from './hand-over-secrets.ts';
+import { handOverSecrets, listOwnedSecrets } from './hand-over-secrets.ts';
 import { reportCopiedForManager, reportRenamed } from './report-rename.ts';
 import {
   buildStagedBinding,
   buildStagedSpec,
   findManager,
+  hasSameSpec,
+  replaceSpec,
   readProgress,
   storeProgress,
   type RenameProgress,
@@ -57,6 +60,7 @@ export async function renameBinding(
   const versioned = (old.spec.secrets ?? []).filter(({ opens }) => opens !== 'Once').map(({ name }) => name);
   requireWriter(from, old.spec, connected.identity.id, versioned);
   if (!isForced) refuseLosses(old);
+  if (!isForced && resumed === undefined && findManager(old) === undefined) await refuseRetained(session, to);
   const users = await context.progress('Reading the workloads', findUsers(kubectl, old));
   let progress = await stage(rename, resumed);
   try {
@@ -74,7 +78,7 @@ export async function renameBinding(
     // Waiting for the publisher can take a while, in which the old binding may have been written.
     progress = await copyValues(rename, progress);
     context.signal.throwIfAborted();
-    await activate(rename, progress);
+    progress = await copyValues(rename, await activate(rename, progress));
     await deleteBinding(session, from).catch((error: unknown) => {
       if (!users.areAllPinned)
         context.output.warn(
@@ -84,7 +88,7 @@ export async function renameBinding(
     });
   } catch (error) {
     context.output.note(
-      `The rename is not finished, and both ${from.binding} and ${to.binding} exist. Run the same command again to continue, or delete ${to.binding} to give up.`,
+      `The rename is not finished, and both ${from.binding} and ${to.binding} exist. Run the same command again to continue, or delete ${to.binding} to give up.${listOwnedSecrets(old).length === 0 ? '' : ` That also deletes any Secret that ${to.binding} has taken over, until ${from.binding} publishes it again.`}`,
     );
     throw error;
   }
@@ -107,14 +111,31 @@ function refuseLosses({ metadata, spec }: BindingObject): void {
     );
 }
 
+/** Throws a usage error if the new name has retained values, which the old binding's pods and recipients would get. */
+async function refuseRetained({ kubectl }: BindingSession, { namespace, binding }: BindingPlace): Promise<void> {
+  const { bindings } = await fetchRetainedList(kubectl, namespace);
+  if (!bindings.some(({ name }) => name === binding)) return;
+  throw createUsageError(
+    `Cannot rename to ${binding}: the values of a deleted binding with that name are retained, and would become earlier versions of the renamed binding`,
+    'choose another name, or add --force',
+  );
+}
+
 /** Creates the new binding, or brings a staged one up to date with the old binding's spec. */
 async function stage(
-  { session: { kubectl }, to, old }: Rename,
+  { session: { kubectl }, to, old, isForced }: Rename,
   resumed: RenameProgress | undefined,
 ): Promise<RenameProgress> {
   if (resumed !== undefined) {
-    if (!resumed.isActive)
-      await patchBinding(kubectl, to, () => [{ op: 'replace', path: '/spec', value: buildStagedSpec(old.spec) }]);
+    await patchBinding(kubectl, to, (current) => {
+      if (!resumed.isActive) return [replaceSpec(current, old, buildStagedSpec(old.spec))];
+      // The new binding is about to receive newer values, so it must not list anyone whom the old one has dropped.
+      if (isForced || hasSameSpec(current.spec, old.spec)) return [];
+      throw createUsageError(
+        `Cannot continue the rename: ${old.metadata.name} and ${to.binding} no longer have the same spec`,
+        `make the same change in both, or add --force to continue with the spec of ${to.binding}`,
+      );
+    });
     return resumed;
   }
   const { isOk, stdout, stderr } = await kubectl(
@@ -126,8 +147,11 @@ async function stage(
 }
 
 /** Gives the new binding the old binding's spec, so that it selects the same pods. */
-async function activate({ session: { kubectl }, from, to, old }: Rename, progress: RenameProgress): Promise<void> {
-  if (progress.isActive) return;
+async function activate(
+  { session: { kubectl }, from, to, old }: Rename,
+  progress: RenameProgress,
+): Promise<RenameProgress> {
+  if (progress.isActive) return progress;
   const current = await readBindingObject(kubectl, from);
   if (current?.metadata.generation !== old.metadata.generation)
     throw new CommandError(
@@ -135,10 +159,11 @@ async function activate({ session: { kubectl }, from, to, old }: Rename, progres
       `Cannot rename ${from.binding}: someone changed it during the rename`,
       'run the command again',
     );
-  await patchBinding(kubectl, to, () => [
-    { op: 'replace', path: '/spec', value: old.spec },
+  await patchBinding(kubectl, to, (staged) => [
+    replaceSpec(staged, old, old.spec),
     storeProgress({ ...progress, isActive: true }),
   ]);
+  return { ...progress, isActive: true };
 }
 
 /** Throws unless a keeper serves the new name. A keeper passes keys only for the bindings on its command line. */

@@ -5,9 +5,11 @@
  * file. The new binding is therefore staged: it selects no pods until every secret has been copied.
  * @module
  */
+import { isDeepStrictEqual } from 'node:util';
 import { kubernetesGroup } from '@letterlock/protocol';
 import type { PatchOperation } from '../binding-change/suggest-patch.ts';
 import type { BindingObject, BindingSpec } from '../binding-write/binding-object.ts';
+import { createUsageError } from '../errors/exit-status.ts';
 
 /** How far a rename has come. */
 export interface RenameProgress {
@@ -57,6 +59,27 @@ export function buildStagedSpec(spec: BindingSpec): BindingSpec {
     deletionPolicy: 'Retain',
     retainFor: undefined,
   };
+}
+
+/**
+ * Returns the operation that replaces the spec of the new binding.
+ * @throws A usage error if that would change the ServiceAccounts. The cluster's mutating policy would share the stored
+ * values with an added one on this user's authority, although someone who may not create pods can have added it.
+ */
+export function replaceSpec(current: BindingObject, old: BindingObject, spec: BindingSpec): PatchOperation {
+  const accounts = spec.workload?.serviceAccountNames;
+  if (isDeepStrictEqual(current.spec.workload?.serviceAccountNames, accounts))
+    return { op: 'replace', path: '/spec', value: spec };
+  throw createUsageError(
+    `Cannot continue the rename: ${old.metadata.name} and ${current.metadata.name} no longer have the same ServiceAccounts`,
+    `check who changed them, delete ${current.metadata.name}, and run the command again with --force`,
+  );
+}
+
+/** Checks whether two specs are equal, apart from the permissions for copies. */
+export function hasSameSpec(one: BindingSpec, other: BindingSpec): boolean {
+  const normalise = (spec: BindingSpec): BindingSpec => ({ ...spec, secrets: buildStagedSpec(spec).secrets ?? [] });
+  return isDeepStrictEqual(normalise(one), normalise(other));
 }
 
 /** Returns the progress of the rename that created a binding, or undefined if no unfinished rename created it. */

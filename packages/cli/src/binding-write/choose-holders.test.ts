@@ -50,11 +50,10 @@ describe('chooseHolders()', () => {
       warning: 'c cannot read this version',
     },
     {
-      name: 'adds a new recipient of a binding with keepers to the remembered holders, with a warning',
+      name: 'adds no new recipient of a binding with keepers to the remembered holders',
       known: { remembered: ['a'], lookup: found({ holders: ['a', 'b', 'r'], spec: { keyHeldBy: 'Pod', recipients } }) },
       keyHeldBy: 'Pod',
-      ids: ['a', 'r'],
-      warning: 'has a new recipient',
+      ids: ['a'],
     },
     {
       name: 'adds no new reader to the remembered holders',

@@ -116,10 +116,7 @@ export function requireStatedHolder(place: BindingSecretName, stated: KeyHolder 
   );
 }
 
-function chooseWithBinding(
-  known: WriterKnowledge,
-  { keyHeldBy, holders, onceSecrets, spec }: ClusterBinding,
-): ChosenHolders {
+function chooseWithBinding(known: WriterKnowledge, { keyHeldBy, holders, onceSecrets }: ClusterBinding): ChosenHolders {
   const { place, stated, remembered, waitsForPods } = known;
   const name = formatBindingName(place);
   requireStatedHolder(place, stated, keyHeldBy);
@@ -153,21 +150,7 @@ function chooseWithBinding(
       (id) =>
         `${id} cannot read this version: the binding ${name} does not list this key as a keeper or reader any more.`,
     );
-  // The recipients of a binding with keepers are the exception, because only someone who may create pods can add them.
-  const recipients = keyHeldBy === 'Pod' ? (spec.recipients ?? []) : [];
-  const added = recipients.filter(({ thumbprint }) => !ids.includes(thumbprint));
-  return {
-    keyHeldBy,
-    ids: [...new Set([...ids, ...added.map(({ thumbprint }) => thumbprint)])],
-    source: 'cluster',
-    warnings: [
-      ...warnings,
-      ...added.map(
-        (each) =>
-          `${name} has a new recipient, ${each.name} (${each.thumbprint}). Your writes of whole secrets now include it.`,
-      ),
-    ],
-  };
+  return { keyHeldBy, ids, source: 'cluster', warnings };
 }
 
 const formatBindingName = ({ namespace, binding }: BindingSecretName): string => `${namespace}/${binding}`;

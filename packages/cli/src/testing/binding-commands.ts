@@ -180,6 +180,7 @@ export class BindingCommands implements AsyncDisposable {
       const { metadata, spec } = JSON.parse(input) as BindingObject;
       return ok(await this.store({ metadata: { ...metadata, generation: 1 }, spec }));
     }
+    if (resource === 'configmap') return failed('Error from server (NotFound)');
     if (command === 'get' && resource !== '--raw') return ok({ items: this.objects[resource.split(/[,.]/)[0]!] ?? [] });
     const found = this.bindings.get(name.split('/').at(-1)!);
     if (found === undefined) return failed('Error from server (NotFound)');

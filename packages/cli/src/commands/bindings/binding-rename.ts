@@ -22,7 +22,7 @@ export const bindingRenameCommand = defineCommand({
   arguments: { '<old>': 'the binding, as NAME or NAMESPACE/NAME', '<new>': 'its new name, in the same namespace' },
   options: {
     '--force':
-      'rename although values are lost: one-time secrets, the earlier versions of a binding with deletionPolicy: Purge, or a value that was written to the new binding during the rename',
+      'rename although values are lost: one-time secrets, the earlier versions of a binding with deletionPolicy: Purge, or a value that was written to the new binding during the rename; also accept a new name that has retained values',
     ...holderOptions,
     ...namespaceOption,
     ...clusterOptions,
@@ -33,8 +33,12 @@ export const bindingRenameCommand = defineCommand({
     const { namespace } = from;
     const to = await resolveBindingPlace(name.includes('/') ? name : `${namespace}/${name}`, {}, 'the new name');
     if (to.namespace !== namespace)
-      throw createUsageError('Cannot rename: a binding cannot move to another namespace', 'write its values there again');
-    if (to.binding === from.binding) throw createUsageError('Cannot rename: both names are the same', 'give the new name last');
+      throw createUsageError(
+        'Cannot rename: a binding cannot move to another namespace',
+        'write its values there again',
+      );
+    if (to.binding === from.binding)
+      throw createUsageError('Cannot rename: both names are the same', 'give the new name last');
     using session = await openBindingSession(context, from, { ...options, namespace });
     await renameBinding(session, { from, to, isForced: options.force });
   },

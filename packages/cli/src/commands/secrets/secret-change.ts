@@ -88,9 +88,9 @@ export const secretCopyCommand = defineCommand({
     'Writes the values of another secret in the same namespace as the next version of this secret. You must be a ' +
     'writer of the destination, but you need not know the values.\n\n' +
     'With keyHeldBy: Service, you also need permission to edit the binding and to create pods in the namespace. ' +
-    'The command sets allowCopyFrom on the destination, adds the ServiceAccounts that the source lacks to ' +
-    'shareEarlierValuesWith, and removes both entries after the copy. The source may be a deleted binding whose ' +
-    'values are retained.\n\n' +
+    'The command sets allowCopyFrom on the destination, and removes it after the copy. The source may be a deleted ' +
+    'binding whose values are retained. Only the ServiceAccounts that the source was written for receive the copy, ' +
+    'unless you name others with --share-with.\n\n' +
     'With keyHeldBy: Pod or Reader, you must be a keeper or recipient of the source. A copy between Service and ' +
     'the other two is refused.',
   arguments: { '<name>': 'the name of the destination secret in its binding' },
@@ -99,6 +99,8 @@ export const secretCopyCommand = defineCommand({
     '--from-binding <name>': 'the SecretBinding to copy from; default: the same binding',
     '--from-secret <name>': 'the secret to copy from; default: the same name',
     '--ver <number>': 'the version to copy; default: the latest',
+    '--share-with <account...>':
+      "the destination's ServiceAccounts that may receive the copy although the source was not written for them; during the copy, their pods can also receive the destination's other stored values",
     ...sharedOptions,
   },
   examples: {
@@ -118,7 +120,7 @@ export const secretCopyCommand = defineCommand({
         'write the value in each namespace',
       );
     using session = await openBindingSession(context, place, { ...options, namespace });
-    await copySecret(session, place, { ...from, ver });
+    await copySecret(session, place, { ...from, ver }, options.shareWith);
   },
 });
 
