@@ -26,7 +26,10 @@ const update = (world: World, binding: string, user: string): string =>
 /** Installs or updates the keeper, and returns its id. */
 function installKeeper(world: World, ...bindings: readonly string[]): string {
   const names = bindings.map((name) => `${shop}/${name}`).join(' ');
-  return kubectl(world, `letterlock keeper install keeper --binding ${names} --namespace ${keepers} --quiet`).trim();
+  return kubectl(
+    world,
+    `letterlock keeper install keeper --binding ${names} --namespace ${keepers} --without-template --quiet`,
+  ).trim();
 }
 
 function waitForKeeper(world: World): void {
