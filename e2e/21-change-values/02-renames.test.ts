@@ -93,6 +93,36 @@ export const steps: readonly Step[] = [
     },
   },
   {
+    title: 'a binding that stands in for a Secret is renamed, and new pods get the Secret from the new binding',
+    seconds: 300,
+    isRow: true,
+    async run(world) {
+      createBinding(world, 'stand-in', {
+        secrets: [{ name: 'db', keys: ['password', 'user'], asSecret: { name: 'stand-in-auth' } }],
+      });
+      writeFirst(world, 'stand-in');
+      const start = async (name: string): Promise<void> => {
+        const spec = podSpec(await world.image('app'), 'stand-in') as { containers: object[] };
+        const containers = [{ ...spec.containers[0], volumeMounts: [{ name: 'auth', mountPath: '/auth' }] }];
+        const volumes = [{ name: 'auth', secret: { secretName: 'stand-in-auth' } }];
+        const metadata = { name, annotations: { 'letterlock.dev/inject': 'true' } };
+        const pod = { apiVersion: 'v1', kind: 'Pod', metadata, spec: { ...spec, containers, volumes } };
+        await world.eventually(
+          `${name} was refused`,
+          () => tryKubectl(world, 'create -f -', JSON.stringify(pod)).status === 0,
+        );
+        kubectl(world, `wait --for=condition=Ready pod/${name} --timeout=120s`);
+      };
+      const read = (pod: string, key: string): string => kubectl(world, `exec ${pod} -c app -- cat /auth/${key}`);
+      await start('stand-in-1');
+      kubectl(world, 'letterlock binding rename stand-in substitute');
+      update(world, 'substitute', 'second');
+      await start('stand-in-2');
+      strictEqual(`${read('stand-in-2', 'user')} ${read('stand-in-2', 'password')}`, 'second first');
+      strictEqual(read('stand-in-1', 'password'), 'first');
+    },
+  },
+  {
     title: 'a rename waits until a Deployment no longer names the old binding, and serves its rollout meanwhile',
     seconds: 300,
     isRow: true,

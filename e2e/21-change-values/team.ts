@@ -20,8 +20,8 @@ export function kubectl(world: World, words: string, input = ''): string {
 }
 
 /** Runs kubectl as the namespace admin, and returns the outcome even if it fails. */
-export function tryKubectl(world: World, words: string): Outcome {
-  return world.tryKubectl(words, { variables: getTeamVariables(world), seconds: 150 });
+export function tryKubectl(world: World, words: string, input = ''): Outcome {
+  return world.tryKubectl(words, { variables: getTeamVariables(world), input, seconds: 150 });
 }
 
 /** Returns the namespace admin's key, as a binding lists it. */

@@ -50,7 +50,8 @@ export async function withCopyPermission<T>(
   } finally {
     // This also runs if the patch seemed to fail, because an interrupted kubectl may already have sent its request.
     await patchBinding(kubectl, place, ({ spec }) => buildRemoval(spec, added)).catch((error: unknown) => {
-      const sharing = added.accounts.length === 0 ? '' : `, and ${added.accounts.join(', ')} from shareEarlierValuesWith`;
+      const sharing =
+        added.accounts.length === 0 ? '' : `, and ${added.accounts.join(', ')} from shareEarlierValuesWith`;
       context.output.warn(
         `${formatErrorSentence(error)} The binding may still allow the copy. Remove allowCopyFrom${sharing}: ${suggestEdit(place)}`,
       );
@@ -82,7 +83,11 @@ export function suggestDisallowing(place: BindingPlace, { secrets = [] }: Bindin
   return suggestPatch(place, [{ op: 'remove', path: formatPath(secrets.findIndex(({ name }) => name === secret)) }]);
 }
 
-function buildAllowing(place: BindingPlace, spec: BindingSpec, sources: CopyPermission['sources']): readonly PatchOperation[] {
+function buildAllowing(
+  place: BindingPlace,
+  spec: BindingSpec,
+  sources: CopyPermission['sources'],
+): readonly PatchOperation[] {
   return (spec.secrets ?? []).flatMap(({ name, allowCopyFrom }, index): readonly PatchOperation[] => {
     const source = sources.get(name);
     if (source === undefined || allowsCopy(spec, name, source)) return [];
@@ -102,7 +107,10 @@ function buildRemoval(spec: BindingSpec, { sources, accounts }: CopyPermission):
   const shared = spec.workload?.shareEarlierValuesWith ?? [];
   const remaining = shared.filter((name) => !accounts.includes(name));
   if (remaining.length === shared.length) return operations;
-  return [...operations, remaining.length === 0 ? { op: 'remove', path: sharePath } : { op: 'replace', path: sharePath, value: remaining }];
+  return [
+    ...operations,
+    remaining.length === 0 ? { op: 'remove', path: sharePath } : { op: 'replace', path: sharePath, value: remaining },
+  ];
 }
 
 const formatPath = (index: number): string => `/spec/secrets/${index}/allowCopyFrom`;

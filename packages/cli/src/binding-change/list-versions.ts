@@ -12,11 +12,17 @@ export async function listVersions(session: BindingSession, place: BindingSecret
   const { context, connected, spec } = session;
   const { client } = connected;
   if (spec !== undefined) requireVersionedSecret(place, spec);
-  const listing = client.secretVersions(formatBindingPath(place.namespace, place.binding, place.secret), { signal: context.signal });
+  const listing = client.secretVersions(formatBindingPath(place.namespace, place.binding, place.secret), {
+    signal: context.signal,
+  });
   const versions = await context.progress('Listing', listing).catch((error: unknown) => {
     throw explainChange(session, place, undefined, 'list the versions of', error);
   });
-  const writers = await describeIdentities(context, client, versions.map(({ wrt }) => wrt));
+  const writers = await describeIdentities(
+    context,
+    client,
+    versions.map(({ wrt }) => wrt),
+  );
   const names = new Map(spec?.writers?.identities?.map(({ thumbprint, name }) => [thumbprint, name]));
   const items = versions.map(({ ver, st, at, exp, wrt, by, via }) => ({
     ver,
@@ -31,6 +37,11 @@ export async function listVersions(session: BindingSession, place: BindingSecret
   context.output.list('versions', items, ['VERSION', 'STATE', 'SINCE', 'WRITER'], (item) => {
     const { writerName, writer, writerRevoked, via } = item;
     const label = writerName === undefined ? writers.label(writer) : `${writerName}${writerRevoked ? ' revoked' : ''}`;
-    return [String(item.ver), item.state.toLowerCase(), formatTime(item.at), via === undefined ? label : `${label}, in a SecretEnvelope`];
+    return [
+      String(item.ver),
+      item.state.toLowerCase(),
+      formatTime(item.at),
+      via === undefined ? label : `${label}, in a SecretEnvelope`,
+    ];
   });
 }

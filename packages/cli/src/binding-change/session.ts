@@ -4,7 +4,7 @@ import { isProblemError } from '@letterlock/protocol';
 import type { BindingSpec } from '../binding-write/binding-object.ts';
 import { lookUpBinding, type BindingLookup } from '../binding-write/look-up-binding.ts';
 import { connect, type Connected } from '../connection/connect.ts';
-import { readOrCreateIdentity } from '../connection/default-key.ts';
+import { readBindingIdentity } from '../connection/default-key.ts';
 import { CommandError } from '../errors/exit-status.ts';
 import { suggestKubectl } from '../errors/suggested-commands.ts';
 import { createKubectl, type ClusterChoice, type Kubectl } from '../kubernetes/kubectl.ts';
@@ -42,7 +42,7 @@ export async function openBindingSession(
   kubectl: Kubectl = createKubectl(flags),
 ): Promise<BindingSession> {
   using stack = new DisposableStack();
-  const identity = await readOrCreateIdentity(context);
+  const identity = await readBindingIdentity(context);
   const looking = lookUpBinding(place, flags, context, kubectl);
   const connected = stack.use(await connect(context, identity, { cluster: flags }));
   const lookup = await context.progress('Reading the binding', looking);

@@ -36,7 +36,13 @@ interface EnvelopeObject {
 const prefix = `${kubernetesGroup}/`;
 const workloadResources = 'deployments,statefulsets,daemonsets,replicasets,replicationcontrollers,cronjobs,jobs';
 /** The controllers whose templates are among `workloadResources`. */
-const knownControllers: ReadonlySet<string> = new Set(['ReplicaSet', 'ReplicationController', 'StatefulSet', 'DaemonSet', 'Job']);
+const knownControllers: ReadonlySet<string> = new Set([
+  'ReplicaSet',
+  'ReplicationController',
+  'StatefulSet',
+  'DaemonSet',
+  'Job',
+]);
 
 /**
  * Reads what uses a binding in its namespace.
@@ -80,7 +86,9 @@ function listNamedBindings({ metadata }: Pod): readonly string[] {
 /** Checks whether a workload may still create pods from its own template, which the user can change. */
 function createsPods({ kind, metadata, status }: Workload): boolean {
   if (kind === 'ReplicaSet' && findController(metadata) === 'Deployment') return false;
-  const isFinished = status?.conditions?.some((each) => ['Complete', 'Failed'].includes(each.type) && each.status === 'True');
+  const isFinished = status?.conditions?.some(
+    (each) => ['Complete', 'Failed'].includes(each.type) && each.status === 'True',
+  );
   return kind !== 'Job' || isFinished !== true;
 }
 

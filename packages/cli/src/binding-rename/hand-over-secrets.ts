@@ -16,8 +16,11 @@ const maxAttempts = 3;
 
 /** Returns the names of the Secrets that a binding owns. A Secret that it only wants to publish is someone else's. */
 export function listOwnedSecrets({ spec, status }: BindingObject): readonly string[] {
-  const isWanted = (name: string): boolean => spec.secrets?.some(({ asSecret }) => asSecret?.publish === true && asSecret.name === name) === true;
-  return (status?.published ?? []).filter(({ name, uid }) => uid !== undefined && isWanted(name)).map(({ name }) => name);
+  const isWanted = (name: string): boolean =>
+    spec.secrets?.some(({ asSecret }) => asSecret?.publish === true && asSecret.name === name) === true;
+  return (status?.published ?? [])
+    .filter(({ name, uid }) => uid !== undefined && isWanted(name))
+    .map(({ name }) => name);
 }
 
 /**
@@ -27,7 +30,8 @@ export function listOwnedSecrets({ spec, status }: BindingObject): readonly stri
 export async function handOverSecrets({ session, from, to, old }: Rename): Promise<void> {
   const names = listOwnedSecrets(old);
   if (names.length === 0) return;
-  const findRemaining = (current: BindingObject): readonly string[] => names.filter((name) => !listOwnedSecrets(current).includes(name));
+  const findRemaining = (current: BindingObject): readonly string[] =>
+    names.filter((name) => !listOwnedSecrets(current).includes(name));
   let remaining = findRemaining(await pollBinding(session, to, 0, () => true));
   // The old binding's publisher removes the annotation when it restores a Secret, so one attempt may not be enough.
   for (let attempt = 1; remaining.length > 0; attempt += 1) {
@@ -38,7 +42,15 @@ export async function handOverSecrets({ session, from, to, old }: Rename): Promi
         `see the condition Published in "${suggestKubectl(`-n ${to.namespace} describe lsb ${to.binding}`)}", and run the command again`,
       );
     const adopt = `${kubernetesGroup}/adopt=${to.binding}`;
-    const { isOk, stderr } = await session.kubectl(['annotate', 'secret', ...remaining, '-n', to.namespace, '--overwrite', adopt]);
+    const { isOk, stderr } = await session.kubectl([
+      'annotate',
+      'secret',
+      ...remaining,
+      '-n',
+      to.namespace,
+      '--overwrite',
+      adopt,
+    ]);
     if (!isOk) throw createChangeError(`hand the Secret ${remaining.join(', ')} to ${to.binding}`, stderr);
     const waiting = pollBinding(session, to, attemptSeconds, (current) => findRemaining(current).length === 0);
     remaining = findRemaining(await session.context.progress('Waiting for the publisher', waiting));

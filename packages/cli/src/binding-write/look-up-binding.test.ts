@@ -6,13 +6,16 @@ const place = { namespace: 'shop', binding: 'orders' };
 const id = `${'A'.repeat(42)}E`;
 const recipient = `${'B'.repeat(42)}E`;
 const spec = {
-    keyHeldBy: 'Pod',
-    keepers: [{ thumbprint: id }],
-    recipients: [{ thumbprint: recipient }],
-    secrets: [{ name: 'db' }, { name: 'token', opens: 'Once' }],
+  keyHeldBy: 'Pod',
+  keepers: [{ thumbprint: id }],
+  recipients: [{ thumbprint: recipient }],
+  secrets: [{ name: 'db' }, { name: 'token', opens: 'Once' }],
 };
 const json = JSON.stringify({ spec });
-const found = { outcome: 'found', binding: { keyHeldBy: 'Pod', holders: [id, recipient], onceSecrets: ['token'], spec } };
+const found = {
+  outcome: 'found',
+  binding: { keyHeldBy: 'Pod', holders: [id, recipient], onceSecrets: ['token'], spec },
+};
 const missingKubectl: Kubectl = () => Promise.reject(new Error('not installed'));
 const forbidden = (user: string): string =>
   `Error from server (Forbidden): secretbindings.letterlock.dev "orders" is forbidden: User "${user}" cannot get resource "secretbindings" in API group "letterlock.dev" in the namespace "shop"\n`;

@@ -4,7 +4,7 @@ import { isProblemError, limits, type KeyHolder } from '@letterlock/protocol';
 import { noteTransient, runOrWarn } from '../errors/after-success.ts';
 import { registerByBinding } from '../secrets/binding-names.ts';
 import { connect, type Connected } from '../connection/connect.ts';
-import { readOrCreateIdentity } from '../connection/default-key.ts';
+import { readBindingIdentity } from '../connection/default-key.ts';
 import type { Context } from '../program/context.ts';
 import { CommandError, explainProblem } from '../errors/exit-status.ts';
 import { suggest } from '../errors/suggested-commands.ts';
@@ -51,7 +51,7 @@ export async function writeToBinding(
   try {
     const token =
       writerToken === undefined ? undefined : readTextFile(writerToken, limits.tokenBytes, 'the token').trim();
-    const own = token === undefined ? await readOrCreateIdentity(context) : createIdentity();
+    const own = token === undefined ? await readBindingIdentity(context) : createIdentity();
     using connected = await connect(context, own, { cluster: options });
     const { client, identity } = connected;
     const explain = async (error: unknown): Promise<unknown> => {

@@ -5,7 +5,7 @@ import { resolveSettings, type GlobalOptions } from '../config/settings.ts';
 import type { Context } from '../program/context.ts';
 import { createHome } from '../testing/run-cli.ts';
 import { readIdentity } from './connect.ts';
-import { readOrCreateIdentity } from './default-key.ts';
+import { readBindingIdentity, readOrCreateIdentity } from './default-key.ts';
 
 /** Builds the context of a command that has read its settings now. */
 function startCommand(config: string, warnings: string[] = [], options: GlobalOptions = {}): Context {
@@ -31,4 +31,11 @@ test('creates no key if the chosen key is missing', async () => {
   const context = startCommand(home.config, [], { key: home.path('missing.key') });
   await expect(readOrCreateIdentity(context)).rejects.toMatchObject({ exit: 'usage' });
   expect(existsSync(home.config)).toBe(false);
+});
+
+test('creates a key for an existing binding only when the command runs as the kubectl plugin', async () => {
+  using home = createHome();
+  await expect(readBindingIdentity(startCommand(home.config))).rejects.toMatchObject({ exit: 'usage' });
+  await readBindingIdentity({ ...startCommand(home.config), isKubectlPlugin: true });
+  expect(existsSync(join(home.config, 'default.key'))).toBe(true);
 });

@@ -33,3 +33,11 @@ export async function readOrCreateIdentity(context: Context): Promise<Identity> 
   );
   return readKeys(context, path);
 }
+
+/**
+ * Returns the identity for a command that uses an existing binding. Only the kubectl plugin creates a missing key,
+ * because scripts that run `letterlock` rely on a usage error when they fail to supply one.
+ */
+export function readBindingIdentity(context: Context): Promise<Identity> {
+  return context.isKubectlPlugin ? readOrCreateIdentity(context) : readIdentity(context);
+}

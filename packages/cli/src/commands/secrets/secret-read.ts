@@ -57,7 +57,8 @@ export const secretReadCommand = defineCommand({
   async run(context, { arguments: [input = ''], options: flags }) {
     const ver = flags.ver === undefined ? undefined : parseVersion(flags.ver);
     const { binding } = flags;
-    if (binding !== undefined) return readFromBinding(context, await resolveBindingSecret('read', binding, input, flags), flags, ver);
+    if (binding !== undefined)
+      return readFromBinding(context, await resolveBindingSecret('read', binding, input, flags), flags, ver);
     refuseWithoutBinding('read', flags);
     const path = checkSecretPath(input);
     refuseContentInJson(context, 'read', flags.out);
