@@ -13,7 +13,7 @@ import type { Context } from '../program/context.ts';
 import { classifyOpeners } from './describe-envelope.ts';
 import { listManifests, readManifestFile } from './manifest-file.ts';
 
-/** What this machine knows about a binding. */
+/** The local information about a binding. */
 export interface LocalEvidence {
   /** The value of `--key-held-by`. It overrides the other evidence, which may be out of date. */
   readonly stated: KeyHolder | undefined;

@@ -60,7 +60,7 @@ describe('createOffline()', () => {
     expect(warnings).toEqual([expect.stringContaining('also had the keys user')]);
   });
 
-  test('refuses the key of another service than the trusted one', async () => {
+  test('refuses the key of a different service from the trusted one', async () => {
     trust = service.fingerprint;
     await create();
     trust = createServiceKeyFile().fingerprint;

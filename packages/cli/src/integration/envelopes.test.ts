@@ -106,7 +106,7 @@ describe('letterlock envelope', () => {
     expect(await run(`key ${line}`)).toMatchObject({ stdout: '', stderr: expect.stringContaining(message) });
   });
 
-  test('fails the inspection of an envelope that is encrypted to another key than the file’s', async () => {
+  test('fails the inspection of an envelope that is encrypted to a different key from the file’s', async () => {
     writeFileSync(home.path('other.pub'), createServiceKeyFile().text);
     const list = JSON.stringify({ kind: 'List', items: [await createTestEnvelope()] });
     expect(await runOffline('inspect - --public-key other.pub', list)).toMatchObject({ status: 8, stdout: '' });

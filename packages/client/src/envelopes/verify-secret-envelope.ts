@@ -17,7 +17,7 @@ import { checkArguments } from '../arguments/check-arguments.ts';
 import type { BindingSecretName } from '../bindings/encrypt-binding-secret.ts';
 import { IntegrityError } from '../errors.ts';
 
-/** What a SecretEnvelope says about itself. The writer's signature covers everything except `keys`. */
+/** The metadata of a SecretEnvelope. The writer's signature covers everything except `keys`. */
 export interface VerifiedSecretEnvelope extends BindingSecretName {
   /** The id of the identity that signed. Anyone can sign an envelope, so check that the binding lists this id. */
   readonly writer: string;
