@@ -123,6 +123,7 @@ const examples = new Map<string, readonly unknown[]>(
       [kinds.namespace, 'shop', malformed, 'a.b'],
       [kinds.bindingName, 'orders.db', 'shop/orders', ''],
       [kinds.secretName, 'db', 'a/b', malformed],
+      [kinds.secretKeys, ['tls.crt'], marker, [malformed]],
       [kinds.why, 'é'.repeat(64), 'é'.repeat(65), ...badText],
       [kinds.metadata, 'x'.repeat(1024), 'x'.repeat(1025), ...badText],
       [kinds.token, 'token', ...badText],
