@@ -100,7 +100,7 @@ export const steps: readonly Step[] = [
       // Delete the cluster-scoped objects, which Helm would remove even without the Job.
       const deleteClusterObjects = readManualUninstall()
         .split('\n')
-        .find((line) => line.startsWith('kubectl delete mutatingwebhookconfiguration'));
+        .find((line) => line.includes('clusterrolebinding'));
       await runUntilSuccess(world, deleteClusterObjects!);
       const known = new Set([...before(world), ...definitions]);
       const left = listObjects(world).filter((each) => !known.has(each));

@@ -20,6 +20,8 @@ export const readmeExample: Step = {
     const home = mkdtempSync(join(world.folder, 'readme-'));
     runBlocks(world, parseBlocks(readme, ['bash']), { HOME: home });
     world.kubectl('-n demo wait --for=jsonpath={.status.version}=4 secretenvelope/db.db --timeout=30s');
+    // The GitOps guide lists all envelopes of the cluster.
+    world.kubectl('-n demo delete secretenvelope db.db');
 
     // The harness accepts any word in place of the random passwords that the README shows.
     for (const command of [
