@@ -1,6 +1,6 @@
 /**
  * An in-memory Kubernetes API server for tests. It supports resource versions, paged lists, watches, finalizers, and
- * server-side apply of top-level fields.
+ * server-side apply of top-level fields and of a ConfigMap's keys.
  * @module
  */
 import { randomUUID } from 'node:crypto';
@@ -40,6 +40,8 @@ export class FakeApi implements ApiClient {
   /** Simulates an admission policy: requests for which this function returns true fail with 422. */
   rejects: (request: ApiRequest) => boolean = () => false;
   readonly #collections = new Map<string, Map<string, Stored>>();
+  /** The keys that each field manager last applied to each ConfigMap. */
+  readonly #appliedKeys = new Map<string, readonly string[]>();
   #version = 100;
   #forgottenBefore = 0;
   readonly #events: WatchEvent[] = [];
@@ -167,10 +169,23 @@ export class FakeApi implements ApiClient {
     return this.#change(target, before, { ...body, metadata: { ...before.metadata, ...body.metadata } });
   }
 
-  #patch({ contentType, query }: ApiRequest, target: Target, body: Stored): Stored {
+  /** Returns a ConfigMap's data after an apply. As in Kubernetes, a manager removes only the keys that it had set. */
+  #applyData(manager: string, target: Target, before: Stored | undefined, { data = {} }: Stored): object {
+    const owner = `${manager} ${getKey(target)}`;
+    const owned = this.#appliedKeys.get(owner) ?? [];
+    this.#appliedKeys.set(owner, Object.keys(data as object));
+    const others = Object.entries(before?.['data'] ?? {}).filter(([key]) => !owned.includes(key));
+    return { ...Object.fromEntries(others), ...(data as object) };
+  }
+
+  #patch({ contentType, query }: ApiRequest, target: Target, sent: Stored): Stored {
     const isApply = contentType === 'application/apply-patch+yaml';
     if (isApply && query?.['fieldManager'] === undefined) throw new ApiError(400, 'BadRequest');
     const before = this.#collections.get(target.collection)?.get(getKey(target));
+    const body =
+      isApply && target.resource === 'configmaps'
+        ? { ...sent, data: this.#applyData(String(query?.['fieldManager']), target, before, sent) }
+        : sent;
     if (before === undefined) {
       if (!isApply || target.subresource !== undefined) throw new ApiError(404, 'NotFound');
       return this.#create(target, body);
