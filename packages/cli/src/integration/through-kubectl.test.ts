@@ -87,6 +87,7 @@ test('refuses the service of --context if the remembered address has another fin
 test("uses kubectl's cluster, not a remembered address, for a binding in the context's namespace", async () => {
   using home = createHome();
   rememberAddress(home);
+  await runCli(['key', 'generate'], { home });
   await runCli(['secret', 'versions', 'db', '--binding', 'orders'], useKubectl(home));
   expect(existsSync(home.path('pid'))).toBe(true);
 });
