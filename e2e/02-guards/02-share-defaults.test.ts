@@ -25,6 +25,7 @@ interface Edit {
 
 const type = { apiVersion: 'letterlock.dev/v1alpha1', kind: 'SecretBinding' };
 const server = `--as=system:serviceaccount:${serviceNamespace}:${serverAccount}`;
+const replaceAttempts = 5;
 
 const histories: Readonly<Record<string, readonly Edit[]>> = {
   ...Object.fromEntries(
@@ -94,9 +95,16 @@ function send(world: World, name: string, { by, accounts, declares, user = edito
   }
   const words =
     by === 'patch' ? `patch lsb ${name} --type=merge -p ${JSON.stringify({ spec: { workload } })}` : `${by} -f -`;
-  return JSON.parse(
-    world.kubectl(`-n ${shop} ${words} ${user} -o json`, { input: JSON.stringify(manifest) }),
-  ) as Stored;
+  const command = `-n ${shop} ${words} ${user} -o json`;
+  const options = { input: JSON.stringify(manifest) };
+  // "kubectl replace" reads the binding's resource version and then writes. The server may update the binding's status
+  // in between, which is a conflict that any user would retry.
+  for (let attempt = 1; by === 'replace' && attempt < replaceAttempts; attempt += 1) {
+    const { stdout, stderr, status } = world.tryKubectl(command, options);
+    if (status === 0) return JSON.parse(stdout) as Stored;
+    assert.match(stderr, /\(Conflict\)/);
+  }
+  return JSON.parse(world.kubectl(command, options)) as Stored;
 }
 
 function skipReason(world: World): string | undefined {
