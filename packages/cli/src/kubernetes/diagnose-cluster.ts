@@ -8,7 +8,9 @@ import { agentContainerName, audiencePrefixes, clockInDoubtReason, unlistedImage
 import { CommandError } from '../errors/exit-status.ts';
 import { suggestKubectl } from '../errors/suggested-commands.ts';
 import { fail, ok, warn, type Finding } from '../terminal/findings.ts';
-import { list, readPath, type Kubectl } from './kubectl.ts';
+import type { ClusterCheck, Examined } from './doctor/cluster-check.ts';
+import { operationChecks } from './doctor/operation-checks.ts';
+import { list, readPath, unlessDenied, type Kubectl } from './kubectl.ts';
 import {
   findAwaitedKeepers,
   findInstallation,
@@ -90,18 +92,28 @@ const safeLevels: ReadonlySet<string> = new Set(['baseline', 'restricted']);
  */
 export async function diagnoseCluster(kubectl: Kubectl, now: () => number): Promise<readonly Finding[]> {
   const installation = await findInstallation(kubectl);
-  return [
-    checkReplicas(installation),
-    await checkServerImages(kubectl, installation),
-    ...(await checkWarnings(kubectl, await listServerPods(kubectl, installation))),
-    ...(await checkWebhook(kubectl)),
-    ...(await checkWebhookCa(kubectl, installation)),
-    ...(await checkAdmissionPolicies(kubectl)),
-    await checkKubelets(kubectl),
-    await checkClocks(kubectl, now),
-    await checkNamespaces(kubectl),
-    await checkKeepers(kubectl),
+  const servers = await listServerPods(kubectl, installation);
+  const examined = { kubectl, installation, namespace: installation.metadata.namespace ?? '', servers, now };
+  const checks: readonly ClusterCheck[] = [
+    { name: 'server images', run: async () => [await checkServerImages(kubectl, installation)] },
+    { name: 'warnings', run: () => checkWarnings(kubectl, servers) },
+    ...operationChecks,
+    { name: 'webhook', run: () => checkWebhook(kubectl) },
+    { name: 'webhook CA', run: () => checkWebhookCa(kubectl, installation) },
+    { name: 'guards', run: () => checkAdmissionPolicies(kubectl) },
+    { name: 'node groups', run: async () => [await checkKubelets(kubectl)] },
+    { name: 'clocks', run: async () => [await checkClocks(kubectl, now)] },
+    { name: 'pod security', run: async () => [await checkNamespaces(kubectl)] },
+    { name: 'keepers', run: async () => [await checkKeepers(kubectl)] },
   ];
+  const findings = await Promise.all(checks.map((check) => runCheck(check, examined)));
+  return [checkReplicas(installation), ...findings.flat()];
+}
+
+/** Runs one check, and turns a denied read into a warning so that the other checks are still reported. */
+async function runCheck({ name, run }: ClusterCheck, examined: Examined): Promise<readonly Finding[]> {
+  const findings = await unlessDenied(run(examined));
+  return findings ?? [warn(name, 'not checked: you lack a permission', 'run this command as a cluster admin')];
 }
 
 function checkReplicas({ metadata, spec, status }: StatefulSet): Finding {
