@@ -30,6 +30,10 @@ spec:
         {{- end }}
       annotations:
         letterlock.dev/configuration: {{ list (include "letterlock.configuration" .) .Values.init.certificates | toJson | sha256sum }}
+        {{- /* "helm upgrade --reuse-values" from an older chart leaves the value `release` unset. */}}
+        {{- with (.Values.release).images }}
+        letterlock.dev/release: {{ trim . | quote }}
+        {{- end }}
         {{- merge dict .Values.podAnnotations (include "letterlock.podAnnotations" . | fromYaml) | toYaml | nindent 8 }}
     spec:
       serviceAccountName: {{ .Values.serviceAccount.name }}

@@ -31,6 +31,7 @@ export * from './api/prepare-bodies.ts';
 export * from './api/problems.ts';
 export * from './settings/proxy.ts';
 export * from './signed/registry.ts';
+export * from './signed/release.ts';
 export * from './api/routes.ts';
 export * from './encoding/shape.ts';
 export * from './settings/unknown-variables.ts';

@@ -48,6 +48,12 @@ export const limits = {
    * The maximum number of server images on the admins' allowlist. Replicas unseal only peers that run a listed image.
    */
   bootImages: 16,
+  /** The maximum number of digests that a signed release lists for one image. */
+  releaseDigests: 16,
+  /** The maximum length of a signed release. */
+  releaseCharacters: 8192,
+  /** The maximum number of release keys that can be approved or pinned at the same time. */
+  releaseKeys: 8,
   /** The number of generations of the envelope key that can exist at the same time. */
   envelopeKeyGenerations: 16,
   deliveriesPerClaim: 8,

@@ -27,6 +27,8 @@ const sharePin = openObject({
 });
 export type SharePin = ReturnType<typeof sharePin>;
 
+const thumbprint = matching(/^[A-Za-z0-9_-]{43}$/, 'a thumbprint');
+
 /**
  * The Kubernetes cluster details that `letterlock trust cluster` saves: the cluster's token issuer, where in the
  * cluster the service runs, and the trusted server images.
@@ -37,8 +39,12 @@ const clusterPin = openObject({
   keys: array(createRecordReader(anyText), Infinity, 1),
   namespace: anyText,
   serviceAccount: anyText,
-  /** The digests of the trusted server images. If the list is empty, images are not checked. */
+  /** The digests of the trusted server images. If this list and `releaseKeys` are empty, images are not checked. */
   images: array(imageDigest, Infinity),
+  /** The fingerprints of the keys whose signed releases are trusted, in addition to `images`. */
+  releaseKeys: optional(array(thumbprint, Infinity)),
+  /** The lowest number that a signed release must have. */
+  minRelease: optional(integer(1)),
   /** Whether this user can use kubectl to query the cluster in which the service runs. */
   isReachable: boolean,
   /** The kubeconfig file that kubectl used when `letterlock trust cluster` saved this cluster's details. */
@@ -48,7 +54,6 @@ const clusterPin = openObject({
 });
 export type ClusterPin = ReturnType<typeof clusterPin>;
 
-const thumbprint = matching(/^[A-Za-z0-9_-]{43}$/, 'a thumbprint');
 const knownServer = openObject({
   /** The thumbprint of the service's public signing key (the instance key). */
   fingerprint: thumbprint,

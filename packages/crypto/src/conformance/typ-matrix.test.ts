@@ -33,6 +33,7 @@ import {
   readOperation,
   signOperation,
 } from '../statements/statements.ts';
+import { readRelease, signRelease } from '../statements/release.ts';
 import { hash43 } from '../primitives/bytes.ts';
 import { signCheckpoint, verifyCheckpoint } from '../audit/checkpoint.ts';
 import { openDelivery } from '../envelopes/delivery.ts';
@@ -52,6 +53,7 @@ import { deliver } from '../testing/delivered.ts';
 const inst = 'AAECAwQFBgcICQoLDA0ODw';
 const nonce = 'L5TJa_giNdzmaouKIbXGSkac7MBRhLW-YZPXwy3uHi_rAdDBoJ-KSg';
 const hash = hash43('something');
+const digests = [`sha256:${'0a'.repeat(32)}`];
 // One signature key and one encryption key for every role: nothing but the typ keeps the objects apart.
 const encryption = generateOpeningKey();
 const enc = getSealingKey(encryption);
@@ -85,6 +87,7 @@ const objects: Readonly<Record<Typ, string>> = {
   [typ.transcript]: signedAs(typ.transcript),
   [typ.boot]: signBoot(signer, { boot: hash, exp: 2, iat: 1, td: 'prod.example' }),
   [typ.peer]: signPeer(signer, { boot: hash, gen: 1, inst, k: peerKek }),
+  [typ.release]: signRelease(signer, { agent: digests, iat: 1, n: 1, server: digests, version: '1.0.0' }),
   [typ.bindingKey]: signBindingKey(signer, { bk: [{ ...enc.jwk }], bnd: 'a/b', exp: 2, iat: 1, seq: 1 }),
   [typ.envelopeKey]: signEnvelopeKey(signer, { ek: { ...enc.jwk }, iat: 1, seq: 1, td: 'prod.example' }),
   [typ.keeperSlot]: encryptKeeperSlot({
@@ -148,6 +151,7 @@ const verifiers: Readonly<Record<Typ, (compact: string) => unknown>> = {
   [typ.transcript]: openSigned(typ.transcript, transcriptClaims),
   [typ.boot]: (compact) => readBoot(compact),
   [typ.peer]: (compact) => verifyPeerStatement(compact, verifier),
+  [typ.release]: (compact) => readRelease(compact),
   [typ.bindingKey]: (compact) => verifyBindingKey(compact, verifier, { nowSeconds: 1, bnd: 'a/b' }),
   [typ.envelopeKey]: (compact) => verifyEnvelopeKey(compact, verifier),
   [typ.keeperSlot]: (compact) => readKeeperSlot(compact),
@@ -178,7 +182,7 @@ async function accepts(wanted: Typ, compact: string): Promise<boolean> {
 describe('the typ keeps objects apart', () => {
   test('the matrix holds every type of the registry', () => {
     expect(typs.toSorted()).toEqual(Object.values(typ).toSorted());
-    expect(new Set(Object.values(typ)).size).toBe(23);
+    expect(new Set(Object.values(typ)).size).toBe(24);
   });
 
   test.each(typs.flatMap((given) => typs.map((wanted) => ({ given, wanted }))))(

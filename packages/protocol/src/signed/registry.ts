@@ -21,6 +21,7 @@ export const typ = {
   boot: 'letterlock-boot+jws',
   peerShare: 'letterlock-peer+jwe',
   peer: 'letterlock-peer+jws',
+  release: 'letterlock-release+jws',
   state: 'letterlock-state+jws',
   transcript: 'letterlock-transcript+jws',
   bindingKey: 'letterlock-bk+jws',
