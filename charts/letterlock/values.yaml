@@ -35,6 +35,11 @@ image:
   platformDigests: []
   # The image pull policy
   pullPolicy: IfNotPresent
+# The signed release that the images belong to
+release:
+  # The signed list of the release's server and agent images, from `letterlock release sign`. If a quorum of admins has
+  # approved the key that signed it, an upgrade or rollback to this release needs no admin
+  images: ""
 # The sidecar that the webhook adds to pods
 agent:
   # The agent's image
