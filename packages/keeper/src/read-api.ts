@@ -1,4 +1,4 @@
-/** The interface through which a keeper reads from the Kubernetes API server. @module */
+/** The interfaces through which keepers and unsealers use the Kubernetes API server. @module */
 
 /**
  * Reads one path of the API server, such as an object or a container's log.
@@ -6,3 +6,10 @@
  * @throws KeeperError of the kind `denied` or `unavailable`.
  */
 export type ReadApi = (path: string) => Promise<string | undefined>;
+
+/**
+ * Replaces one object of the API server. The object must name the `resourceVersion` that it replaces.
+ * @returns False if the object has changed since that version.
+ * @throws KeeperError of the kind `denied` or `unavailable`.
+ */
+export type ReplaceApi = (path: string, object: object) => Promise<boolean>;

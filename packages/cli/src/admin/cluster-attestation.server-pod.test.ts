@@ -1,5 +1,7 @@
 /** Tests the checks of an attested pod. Each failing case differs from a valid pod in one detail. @module */
 import { describe, expect, test } from '@jest/globals';
+import { generateSigningKey, signRelease } from '@letterlock/crypto';
+import { readThroughApi } from '../kubernetes/cluster-reader.ts';
 import { fakeKubectl, serverDigest, buildServerPodObject, buildHealthyCluster } from '../testing/fake-cluster.ts';
 import { checkServerPod } from './cluster-attestation.ts';
 
@@ -107,5 +109,52 @@ describe('checkServerPod()', () => {
     await expect(checkServerPod(kubectl, attested, boot, pin)).rejects.toMatchObject({ exit: 'unavailable' });
     const forbidden = async () => ({ isOk: false, stdout: '', stderr: 'Error from server (Forbidden)' });
     await expect(checkServerPod(forbidden, attested, boot, pin)).rejects.toMatchObject({ exit: 'denied' });
+  });
+});
+
+describe('checkServerPod() with a pinned release key, through the API server', () => {
+  const [releaseKey, otherKey] = [generateSigningKey(), generateSigningKey()];
+  const otherDigest = `sha256:${'6f'.repeat(32)}`;
+  const sign = (change: object = {}, key = releaseKey): string =>
+    signRelease(key, { n: 5, version: '1.0.0', iat: 1, server: [serverDigest], agent: [otherDigest], ...change });
+
+  function checkRelease(release: string | undefined, log = validLog): Promise<unknown> {
+    const pod = withMetadata({ annotations: { 'letterlock.dev/release': release } });
+    const path = '/api/v1/namespaces/ll/pods/letterlock-server-0';
+    const documents = new Map([
+      [path, JSON.stringify(pod)],
+      [`${path}/log?container=server`, log],
+    ]);
+    const reader = readThroughApi(async (requested) => documents.get(requested));
+    return checkServerPod(reader, attested, boot, {
+      ...pin,
+      images: [],
+      releaseKeys: [releaseKey.thumbprint],
+      minRelease: 5,
+    });
+  }
+
+  test('accepts an image that the signed release lists', async () => {
+    await expect(checkRelease(sign())).resolves.toEqual({ image: serverDigest, isImagePinned: true, release: 5 });
+  });
+
+  test.each([
+    { name: 'no release', release: undefined, expectedText: 'no signed release' },
+    { name: 'a release of another key', release: sign({}, otherKey), expectedText: 'unknown key' },
+    { name: 'a release below the lowest number', release: sign({ n: 4 }), expectedText: 'lowest accepted' },
+    {
+      name: 'a release that lists the image only for agents',
+      release: sign({ server: [otherDigest], agent: [serverDigest] }),
+      expectedText: 'does not list',
+    },
+  ])('refuses a pod with $name', async ({ release, expectedText }) => {
+    await expect(checkRelease(release)).rejects.toMatchObject({
+      exit: 'integrity',
+      message: expect.stringContaining(expectedText),
+    });
+  });
+
+  test('refuses a pod of a signed release whose log lacks the boot fingerprint', async () => {
+    await expect(checkRelease(sign(), '')).rejects.toThrow('its log');
   });
 });

@@ -1,16 +1,18 @@
 /**
  * Verifies that a server process runs in the Kubernetes cluster that `letterlock trust cluster` pinned. Checks the
- * process's ServiceAccount token and, if kubectl is in use, its pod, image and log. If kubectl is in use and the
- * cluster is unavailable, verification fails.
+ * process's ServiceAccount token and, if the cluster is to be read, its pod, image and log. If the cluster is to be
+ * read but is unavailable, verification fails. Admins and unsealers both use these checks.
  * @module
  */
 import { readClusterToken, TrustError, type AttestedPod, type Boot } from '@letterlock/client';
-import { readClusterKeys, type ClusterKey } from '@letterlock/crypto';
+import { readClusterKeys, verifyReleaseImage, type ClusterKey } from '@letterlock/crypto';
+import { releaseAnnotations } from '@letterlock/protocol';
 import { suggest } from '../errors/suggested-commands.ts';
 import type { Context } from '../program/context.ts';
 import { CommandError } from '../errors/exit-status.ts';
-import { isLogged, read, readLog, type Kubectl } from '../kubernetes/kubectl.ts';
-import { isServerPod, readIssuer, serverContainerName, findServerImage, type Pod } from '../kubernetes/objects.ts';
+import { toClusterReader, type ClusterReader } from '../kubernetes/cluster-reader.ts';
+import { isLogged, type Kubectl } from '../kubernetes/kubectl.ts';
+import { isServerPod, serverContainerName, findServerImage, type Pod } from '../kubernetes/objects.ts';
 import type { Result } from '../terminal/output.ts';
 import type { ClusterPin } from '../state/known-servers.ts';
 import { formatTime } from '../terminal/time-text.ts';
@@ -18,11 +20,19 @@ import { formatTime } from '../terminal/time-text.ts';
 export interface PinnedCluster {
   readonly pin: ClusterPin;
   /**
-   * The kubectl client with which to read the server's pod. If undefined, only the ServiceAccount token is verified,
-   * against the cluster's pinned signing keys.
+   * The client with which to read the server's pod: kubectl, or a reader that calls the API server directly. If
+   * undefined, only the ServiceAccount token is verified, against the cluster's pinned signing keys.
    */
-  readonly kubectl: Kubectl | undefined;
+  readonly kubectl: Kubectl | ClusterReader | undefined;
+  /**
+   * Set if the process has proved on its connection that it holds the service's instance key. Its log is then not
+   * checked, because the log of a long-running server may have been rotated. Never set this before sending a share.
+   */
+  readonly isVouched?: boolean;
 }
+
+/** The pinned values that decide whether a server's pod is trusted. */
+type PodPin = Pick<ClusterPin, 'images' | 'serviceAccount' | 'releaseKeys' | 'minRelease'>;
 
 /** The result of verifying a server process against the pinned cluster. */
 export interface ClusterAttestation {
@@ -38,7 +48,7 @@ export interface ClusterAttestation {
  */
 export async function attestByCluster(
   context: Context,
-  { pin, kubectl }: PinnedCluster,
+  { pin, kubectl, isVouched }: PinnedCluster,
   presented: Boot,
 ): Promise<ClusterAttestation> {
   const { token, boot } = presented;
@@ -56,7 +66,7 @@ export async function attestByCluster(
     context.output.note(
       `The cluster signs with a key that is not pinned on this machine. Pin its current keys: ${suggest('trust cluster')}`,
     );
-  return { pod, checked: await checkServerPod(kubectl, pod, boot, pin) };
+  return { pod, checked: await checkServerPod(kubectl, pod, isVouched === true ? undefined : boot, pin) };
 }
 
 /** Returns a note for the admin that says which checks a server process passed (token, image and log). */
@@ -65,10 +75,12 @@ export function describeAttestation({ pod, checked }: ClusterAttestation): strin
   const node = pod.node === undefined ? '' : ` on ${pod.node}`;
   const token = `Attested as pod ${namespace}/${name} (${uid})${node}. Its ServiceAccount token contains this boot fingerprint, is signed by the key ${kid}, and is valid until ${formatTime(expiresAt)}.`;
   if (checked === undefined) return `${token} The pod's image and log were not checked.`;
-  const image = checked.isImagePinned
-    ? `runs the pinned image ${checked.image}`
-    : `runs ${checked.image} (no image is pinned)`;
-  return `${token} The pod ${image}, and its log names the fingerprint.`;
+  return `${token} The pod runs ${describeImage(checked)}, and its log names the fingerprint.`;
+}
+
+function describeImage({ image, isImagePinned, release }: CheckedPod): string {
+  if (release !== undefined) return `the image ${image} of the signed release ${release}`;
+  return isImagePinned ? `the pinned image ${image}` : `${image} (no image is pinned)`;
 }
 
 export function toAttestationResult({ pod, checked }: ClusterAttestation): Result {
@@ -76,11 +88,11 @@ export function toAttestationResult({ pod, checked }: ClusterAttestation): Resul
 }
 
 /**
- * Fetches the cluster's current token signing keys. The keys are trusted because kubectl verifies the API server's TLS
+ * Fetches the cluster's current token signing keys. The keys are trusted because the client verifies the API server's TLS
  * certificate.
  */
-async function fetchCurrentKeys(kubectl: Kubectl, pin: ClusterPin): Promise<readonly ClusterKey[]> {
-  const { issuer, jwks } = await readIssuer(kubectl);
+async function fetchCurrentKeys(kubectl: Kubectl | ClusterReader, pin: ClusterPin): Promise<readonly ClusterKey[]> {
+  const { issuer, jwks } = await toClusterReader(kubectl).readIssuer();
   if (issuer === pin.issuer) return readClusterKeys(jwks);
   throw new CommandError(
     'integrity',
@@ -112,23 +124,27 @@ function verifyToken(
 export interface CheckedPod {
   readonly image: string;
   readonly isImagePinned: boolean;
+  /** The number of the signed release that lists the image, if the image was accepted for that reason. */
+  readonly release?: number;
 }
 
 /**
- * Checks that the pod named in a server's ServiceAccount token is a server replica, runs a pinned image, and has logged
- * the boot fingerprint.
- * @param boot - The boot fingerprint that the process presented on the connection.
+ * Checks that the pod named in a server's ServiceAccount token is a server replica, runs a pinned image or an image of
+ * a release that a pinned key has signed, and has logged the boot fingerprint.
+ * @param boot - The boot fingerprint that the process presented on the connection, or undefined to skip the log.
  * @throws A CommandError: `integrity` if a check fails, `unavailable` or `denied` if the pod cannot be read.
  */
 export async function checkServerPod(
-  kubectl: Kubectl,
+  kubectl: Kubectl | ClusterReader,
   attested: AttestedPod,
-  boot: string,
-  pin: Pick<ClusterPin, 'images' | 'serviceAccount'>,
+  boot: string | undefined,
+  pin: PodPin,
 ): Promise<CheckedPod> {
   const { namespace, name } = attested;
-  const image = verifyPodImage(await read<Pod>(kubectl, ['pod', name, '-n', namespace]), attested, pin);
-  const lines = await readLog(kubectl, { namespace, pod: name, container: serverContainerName });
+  const reader = toClusterReader(kubectl);
+  const checked = verifyPodImage(await reader.readPod(namespace, name), attested, pin);
+  if (boot === undefined) return checked;
+  const lines = await reader.readLog({ namespace, pod: name, container: serverContainerName });
   if (!isLogged(lines, { sentences: ['Listening', 'Sealed'], member: 'boot', value: boot })) {
     throw createPodError(
       name,
@@ -136,18 +152,18 @@ export async function checkServerPod(
       'it may be an impostor; if the log was rotated or the log level is above info, verify the fingerprint in another way and add --offline',
     );
   }
-  return { image, isImagePinned: pin.images.length > 0 };
+  return checked;
 }
 
 /**
- * Checks a server pod and returns the digest of its image.
+ * Checks a server pod and returns its image.
  * @throws An integrity error for the first check that fails.
  */
 function verifyPodImage(
   pod: Pod | undefined,
   { name, uid }: AttestedPod,
-  { images, serviceAccount }: Pick<ClusterPin, 'images' | 'serviceAccount'>,
-): string {
+  { images, serviceAccount, releaseKeys = [], minRelease = 1 }: PodPin,
+): CheckedPod {
   if (pod === undefined) throw createPodError(name, 'that pod no longer exists');
   const { metadata, spec } = pod;
   if (metadata.uid !== uid) throw createPodError(name, 'another pod now has that name');
@@ -158,7 +174,18 @@ function verifyPodImage(
   const image = findServerImage(pod);
   if (image === undefined)
     throw createPodError(name, 'its server container is not running, or its image has no digest');
-  if (images.length === 0 || images.includes(image)) return image;
+  if (images.includes(image)) return { image, isImagePinned: true };
+  if (releaseKeys.length > 0) {
+    const policy = { keys: releaseKeys, minNumber: minRelease };
+    const verdict = verifyReleaseImage(metadata.annotations?.[releaseAnnotations.server], policy, 'server', image);
+    if (verdict.isAccepted) return { image, isImagePinned: true, release: verdict.release.n };
+    throw createPodError(
+      name,
+      `its image is ${image}, which is not pinned, and ${verdict.says}`,
+      'roll back to a signed release, or put the output of "letterlock release sign" into the chart value release.images',
+    );
+  }
+  if (images.length === 0) return { image, isImagePinned: false };
   throw createPodError(
     name,
     `its image is ${image}, which is not pinned`,

@@ -25,4 +25,6 @@ export interface ReadOptions {
    * elsewhere.
    */
   readonly timeoutMilliseconds?: number | undefined;
+  /** The advice for a pod that lacks a permission. By default, it refers to the keeper's manifest. */
+  readonly podAdvice?: string | undefined;
 }

@@ -1,4 +1,4 @@
-/** Reads objects and logs from the API server with the Kubernetes client library. @module */
+/** Reads objects and logs from the API server, and replaces objects, with the Kubernetes client library. @module */
 import {
   HttpMethod,
   IsomorphicFetchHttpLibrary,
@@ -7,7 +7,7 @@ import {
   type ResponseContext,
 } from '@kubernetes/client-node';
 import { KeeperError } from '../keeper-error.ts';
-import type { ReadApi } from '../read-api.ts';
+import type { ReadApi, ReplaceApi } from '../read-api.ts';
 import type { ClusterAccess, ReadOptions } from './access-options.ts';
 import { loadKubeConfig } from './kubeconfig.ts';
 
@@ -34,7 +34,14 @@ export function createApiReader(access: ClusterAccess, options: ReadOptions): Re
   return (path) => reader.read(path);
 }
 
+/** Creates a function that replaces an object. It authenticates like {@link createApiReader}. */
+export function createApiWriter(access: ClusterAccess, options: ReadOptions): ReplaceApi {
+  const reader = new ApiReader(access, options);
+  return (path, object) => reader.replace(path, object);
+}
+
 class ApiReader {
+  readonly #podAdvice: string;
   readonly #http = new IsomorphicFetchHttpLibrary();
   readonly #signal: AbortSignal | undefined;
   readonly #timeoutMilliseconds: number;
@@ -43,35 +50,46 @@ class ApiReader {
   #authenticating: Promise<RequestContext> | undefined;
   #connections: { readonly pool: ReturnType<RequestContext['getDispatcher']>; readonly expiresAt: number } | undefined;
 
-  constructor(access: ClusterAccess, { signal, timeoutMilliseconds }: ReadOptions) {
+  constructor(access: ClusterAccess, { signal, timeoutMilliseconds, podAdvice }: ReadOptions) {
+    this.#podAdvice = podAdvice ?? 'apply what "letterlock keeper manifest" prints';
     this.#access = access;
     this.#signal = signal;
     this.#timeoutMilliseconds = timeoutMilliseconds ?? defaultTimeoutMilliseconds[access.from];
   }
 
   async read(path: string): Promise<string | undefined> {
-    const { status, body } = await this.#get(path);
+    const { status, body } = await this.#send(path);
     if (status === 200) return body;
     // The API server returns 400 for the log of a container that has not started.
     if (status === 404 || status === 400) return undefined;
+    throw this.#createError(`read ${path}`, { status, body });
+  }
+
+  async replace(path: string, object: object): Promise<boolean> {
+    const response = await this.#send(path, JSON.stringify(object));
+    if (response.status === 200 || response.status === 409) return response.status === 200;
+    throw this.#createError(`write ${path}`, response);
+  }
+
+  #createError(action: string, { status, body }: ApiResponse): KeeperError {
     const isInPod = this.#access.from === 'pod';
-    const message = `Cannot read ${path} of the cluster: the API server returned ${status}${describeStatus(body)}`;
+    const message = `Cannot ${action} of the cluster: the API server returned ${status}${describeStatus(body)}`;
     if (status === 403 || (status === 401 && isInPod)) {
-      const next = isInPod ? 'apply what "letterlock keeper manifest" prints' : 'ask a cluster admin for permission';
-      throw new KeeperError('denied', message, next);
+      const next = isInPod ? this.#podAdvice : 'ask a cluster admin for permission';
+      return new KeeperError('denied', message, next);
     }
-    throw new KeeperError('unavailable', message, status === 401 ? 'log in to the cluster again' : undefined);
+    return new KeeperError('unavailable', message, status === 401 ? 'log in to the cluster again' : undefined);
   }
 
   /**
-   * Sends a GET request to the API server. Retries once, because a load balancer may have dropped an idle connection or
-   * a token may have been rotated.
+   * Sends a GET request to the API server, or a PUT request if there is a body. Retries once, because a load balancer
+   * may have dropped an idle connection or a token may have been rotated.
    */
-  async #get(path: string): Promise<ApiResponse> {
+  async #send(path: string, body?: string): Promise<ApiResponse> {
     const timeout = AbortSignal.timeout(this.#timeoutMilliseconds);
     const signal = this.#signal === undefined ? timeout : AbortSignal.any([timeout, this.#signal]);
     for (let isRetry = false; ; isRetry = true) {
-      const request = await this.#createRequest(path, signal);
+      const request = await this.#createRequest(path, body, signal);
       try {
         const response = await this.#http.send(request).toPromise();
         const result = { status: response.httpStatusCode, body: await readBody(response) };
@@ -90,11 +108,16 @@ class ApiReader {
     }
   }
 
-  async #createRequest(path: string, signal: AbortSignal): Promise<RequestContext> {
+  async #createRequest(path: string, body: string | undefined, signal: AbortSignal): Promise<RequestContext> {
     // Concurrent requests share one run of a credential plugin.
     this.#authenticating ??= this.#authenticate().finally(() => (this.#authenticating = undefined));
     const authenticated = await this.#authenticating;
-    const request = new RequestContext(`${authenticated.getUrl().replace(/\/$/, '')}${path}`, HttpMethod.GET);
+    const method = body === undefined ? HttpMethod.GET : HttpMethod.PUT;
+    const request = new RequestContext(`${authenticated.getUrl().replace(/\/$/, '')}${path}`, method);
+    if (body !== undefined) {
+      request.setHeaderParam('Content-Type', 'application/json');
+      request.setBody(body);
+    }
     for (const [name, value] of Object.entries(authenticated.getHeaders())) request.setHeaderParam(name, value);
     request.setHeaderParam('Accept', 'application/json, */*');
     request.setSignal(signal);

@@ -1,7 +1,7 @@
 /** Decides how to reach the API server, and loads the Kubernetes client library when it is first needed. @module */
 import { existsSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
-import type { ReadApi } from '../read-api.ts';
+import type { ReadApi, ReplaceApi } from '../read-api.ts';
 import type { ClusterAccess, Environment, ReadOptions } from './access-options.ts';
 
 /** The options that choose a cluster. They have the same names as kubectl's flags. */
@@ -47,5 +47,14 @@ export function openClusterApi(access: ClusterAccess, options: ReadOptions = {})
   return async (path) => {
     opening ??= import('./api-reader.ts').then(({ createApiReader }) => createApiReader(access, options));
     return (await opening)(path);
+  };
+}
+
+/** Returns a function that replaces objects. Like {@link openClusterApi}, it loads the library at the first call. */
+export function openClusterWriter(access: ClusterAccess, options: ReadOptions = {}): ReplaceApi {
+  let opening: Promise<ReplaceApi> | undefined;
+  return async (path, object) => {
+    opening ??= import('./api-reader.ts').then(({ createApiWriter }) => createApiWriter(access, options));
+    return (await opening)(path, object);
   };
 }
