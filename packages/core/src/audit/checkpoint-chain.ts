@@ -4,19 +4,12 @@
  * store. After a rollback, no stored data can be trusted.
  * @module
  */
-import { getVerifyingKey, verifyCheckpoint, type SigningKey, type VerifyingKey } from '@letterlock/crypto';
+import { getVerifyingKey, type SigningKey, type VerifyingKey } from '@letterlock/crypto';
 import { canonicalize, encodeUtf8, ProblemError, type CheckpointClaims } from '@letterlock/protocol';
 import type { CallOptions, Clock, Entry, Store, Transaction } from '../store/store.ts';
+import { checkpointPaths } from './checkpoint-paths.ts';
+import { isKeyReplaced, listFormerKeys, readIfSigned, type FormerKey } from './key-handover.ts';
 import { replicaKey } from './replica-register.ts';
-
-/**
- * The store keys of the latest checkpoint and of checkpoint number `n`. Checkpoints are stored signed but unencrypted,
- * so that a sealed replica can still read them and return them to clients.
- */
-export const checkpointPaths = {
-  head: 'sys/ckpt/head',
-  at: (n: number): string => `sys/ckpt/${n}`,
-} as const;
 
 /** The minimum time for which a durable store retains a checkpoint. The latest checkpoint is never deleted. */
 export const minRetentionSeconds = 86_400;
@@ -60,6 +53,8 @@ export class CheckpointChain {
    */
   #seen: SeenHead | undefined;
   #last = 0;
+  /** The keys that preceded the instance key `of`. They are read when a checkpoint first needs one. */
+  #former: { readonly of: VerifyingKey; readonly keys: readonly FormerKey[] } | undefined;
 
   constructor(options: CheckpointChainOptions) {
     this.#options = options;
@@ -81,7 +76,8 @@ export class CheckpointChain {
   }
 
   /**
-   * Reads and verifies the latest checkpoint. Returns undefined until `use()` has supplied the instance key.
+   * Reads and verifies the latest checkpoint. Returns undefined until `use()` has supplied the instance key, and
+   * again once admins have replaced that key, until `use()` supplies the new one.
    * @throws 'internal' if the checkpoint was not signed with the instance key, or an earlier checkpoint has vanished.
    */
   async poll(options: CallOptions = {}): Promise<Head | undefined> {
@@ -97,8 +93,11 @@ export class CheckpointChain {
       options,
     );
     const jws = decodeEntry(entries[0]);
+    const n = jws === undefined ? 0 : readIfSigned(jws, verifier)?.n;
+    // Another replica may have replaced the instance key a moment ago. This process is about to follow that change.
+    if (n === undefined && (await isKeyReplaced(store, verifier, options))) return undefined;
     try {
-      const n = jws === undefined ? 0 : readHead(jws, verifier).n;
+      if (n === undefined) throw new ProblemError('internal', { reason: 'checkpoint_changed' });
       // Comparing the number of checkpoints is not enough to detect a rollback, because new checkpoints may have been
       // appended since. Also check that the last checkpoint that this process saw is still there.
       if (seen !== undefined && (n < seen.n || !this.#isStillPresent(seen, entries[2]))) {
@@ -133,11 +132,11 @@ export class CheckpointChain {
 
   /**
    * Returns checkpoint `n` formatted as a line of the audit log, or undefined if the checkpoint does not exist.
-   * @throws 'unavailable'.
+   * @throws The errors of `verify`.
    */
   async readLine(n: number, options: CallOptions = {}): Promise<string | undefined> {
     const jws = await this.read(n, options);
-    return jws === undefined ? undefined : this.line(jws);
+    return jws === undefined ? undefined : (await this.verify(jws, options)).line;
   }
 
   /**
@@ -147,7 +146,7 @@ export class CheckpointChain {
   async readClaims(n: number, options: CallOptions = {}): Promise<CheckpointClaims | undefined> {
     const jws = await this.read(n, options);
     if (jws === undefined) return undefined;
-    const claims = this.verify(jws);
+    const { claims } = await this.verify(jws, options);
     if (claims.n !== n) throw new ProblemError('internal', { reason: 'checkpoint_changed' });
     return claims;
   }
@@ -161,29 +160,34 @@ export class CheckpointChain {
   }
 
   /**
-   * Verifies a checkpoint and returns its claims.
-   * @throws 'internal' if the checkpoint was not signed with the instance key.
+   * Verifies a checkpoint, which an earlier instance key may have signed. Returns its claims, and its line in the audit
+   * log.
+   * @throws 'unavailable', or 'internal' if it was not signed with the instance key that was in force at its number.
    */
-  verify(jws: string): CheckpointClaims {
-    return readHead(jws, this.#verifier!);
+  async verify(
+    jws: string,
+    options: CallOptions,
+  ): Promise<{ readonly claims: CheckpointClaims; readonly line: string }> {
+    const verifier = this.#verifier!;
+    const own = readIfSigned(jws, verifier);
+    if (own !== undefined) return { claims: own, line: formatLine(jws, verifier) };
+    if (this.#former?.of !== verifier) {
+      this.#former = { of: verifier, keys: await listFormerKeys(this.#options.store, verifier, options) };
+    }
+    for (const { key, through } of this.#former.keys) {
+      const claims = readIfSigned(jws, key);
+      if (claims !== undefined && claims.n <= through) return { claims, line: formatLine(jws, key) };
+    }
+    throw new ProblemError('internal', { reason: 'checkpoint_changed' });
   }
+}
 
-  /** Formats a signed checkpoint as a line of the audit log. */
-  line(jws: string): string {
-    return canonicalize({ ckpt: jws, key: { ...this.#verifier!.jwk } });
-  }
+function formatLine(jws: string, key: VerifyingKey): string {
+  return canonicalize({ ckpt: jws, key: { ...key.jwk } });
 }
 
 function decodeEntry(entry: Entry | undefined): string | undefined {
   return entry === undefined ? undefined : new TextDecoder().decode(entry.value);
-}
-
-function readHead(jws: string, verifier: VerifyingKey): CheckpointClaims {
-  try {
-    return verifyCheckpoint(jws, verifier);
-  } catch (cause) {
-    throw new ProblemError('internal', { reason: 'checkpoint_changed', cause });
-  }
 }
 
 /**

@@ -312,8 +312,9 @@ export class Checkpoints {
     for (let n = from; n <= Math.min(through, from + forwardBatchSize - 1); n += 1) {
       const jws = await this.chain.read(n, options);
       if (jws !== undefined) {
-        await this.#handleForeignCheckpoint(jws, options);
-        this.#options.sink.take({ place: { checkpoint: n }, text: this.chain.line(jws) });
+        const { claims, line } = await this.chain.verify(jws, options);
+        if (jws !== this.#sent?.jws) await this.#handleForeignCheckpoint(claims, options);
+        this.#options.sink.take({ place: { checkpoint: n }, text: line });
       }
       this.#lastForwarded = n;
     }
@@ -326,11 +327,10 @@ export class Checkpoints {
    * wrongly assumed that this one had stopped. The hash for this replica's next checkpoint is computed again without
    * those records, because no record may be covered by two checkpoints.
    */
-  async #handleForeignCheckpoint(jws: string, options: CallOptions): Promise<void> {
+  async #handleForeignCheckpoint({ au }: CheckpointClaims, options: CallOptions): Promise<void> {
     const { store, trail } = this.#options;
     const { settled, replica } = trail;
-    if (jws === this.#sent?.jws) return;
-    const covered = this.chain.verify(jws).au.find(([id]) => id === replica)?.[1] ?? 0;
+    const covered = au.find(([id]) => id === replica)?.[1] ?? 0;
     if (covered <= settled.signedThrough) return;
     if (this.#sent !== undefined) {
       // Another checkpoint was stored after this process signed its pending checkpoint. Each checkpoint contains the

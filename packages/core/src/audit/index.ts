@@ -5,7 +5,9 @@
  */
 export * from './audit-sink.ts';
 export * from './audit-trail.ts';
-export { checkpointPaths, minRetentionSeconds } from './checkpoint-chain.ts';
+export { minRetentionSeconds } from './checkpoint-chain.ts';
+export { checkpointPaths } from './checkpoint-paths.ts';
+export { prepareKeyHandover } from './key-handover.ts';
 export * from './checkpoints.ts';
 export * from './record.ts';
 export {

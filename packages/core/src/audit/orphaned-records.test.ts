@@ -16,7 +16,7 @@ import { FakeBarrier } from '../store/testing/fake-barrier.ts';
 import { FaultyStore } from '../store/testing/faulty-store.ts';
 import { FixedClock } from '../store/testing/fixed-clock.ts';
 import { auditPath, AuditTrail } from './audit-trail.ts';
-import { checkpointPaths } from './checkpoint-chain.ts';
+import { checkpointPaths } from './checkpoint-paths.ts';
 import { Checkpoints } from './checkpoints.ts';
 import { commitChange, settleAll } from './commit-change.ts';
 import { OrphanedRecords, quietSeconds } from './orphaned-records.ts';

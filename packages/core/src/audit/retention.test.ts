@@ -10,7 +10,7 @@ import { CrashingStore, killed } from '../store/testing/crashing-store.ts';
 import { FakeBarrier } from '../store/testing/fake-barrier.ts';
 import { FixedClock } from '../store/testing/fixed-clock.ts';
 import { AuditTrail } from './audit-trail.ts';
-import { checkpointPaths } from './checkpoint-chain.ts';
+import { checkpointPaths } from './checkpoint-paths.ts';
 import { Checkpoints } from './checkpoints.ts';
 import { buildServiceFacts } from './record.ts';
 import { Retention } from './retention.ts';

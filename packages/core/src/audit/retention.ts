@@ -10,7 +10,7 @@ import type { CheckpointClaims } from '@letterlock/protocol';
 import type { EncryptedStore } from '../store/record-kind.ts';
 import type { CallOptions } from '../store/store.ts';
 import { auditPath, type AuditTrail } from './audit-trail.ts';
-import { checkpointPaths } from './checkpoint-chain.ts';
+import { checkpointPaths } from './checkpoint-paths.ts';
 import type { Checkpoints } from './checkpoints.ts';
 import { buildServiceFacts } from './record.ts';
 import { maxSequenceGap } from './orphaned-records.ts';

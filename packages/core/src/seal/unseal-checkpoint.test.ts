@@ -2,7 +2,7 @@
 import { describe, expect, test } from '@jest/globals';
 import { generateSigningKey, importVerifyingKey, openJws, type SigningKey } from '@letterlock/crypto';
 import { encodeUtf8, transcriptClaims, typ } from '@letterlock/protocol';
-import { checkpointPaths } from '../audit/checkpoint-chain.ts';
+import { checkpointPaths } from '../audit/checkpoint-paths.ts';
 import { Checkpoints } from '../audit/checkpoints.ts';
 import { FakeSink } from '../audit/testing/fake-sink.ts';
 import { SealWorld } from './testing/seal-world.ts';

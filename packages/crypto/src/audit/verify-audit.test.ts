@@ -88,6 +88,7 @@ describe('AuditVerifier', () => {
   test('reports no findings and the right counts for a complete trail', () => {
     expect(verify(makeTrail().lines)).toEqual({
       findings: [],
+      formerKeys: [],
       records: 6,
       replicas: 2,
       voids: 1,

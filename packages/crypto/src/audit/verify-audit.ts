@@ -27,7 +27,7 @@ import {
   type KnownReplica,
   type Place,
 } from './audit-coverage.ts';
-import { auditRecordDigest, verifyCheckpoint } from './checkpoint.ts';
+import { auditRecordDigest, checkpointHash, verifyCheckpoint } from './checkpoint.ts';
 import { importVerifyingKey, type VerifyingKey } from '../keys/keys.ts';
 
 /** Validates a line of an audit log that contains a checkpoint and the public key that verifies it. */
@@ -51,6 +51,13 @@ export interface AuditReport {
   readonly last: { readonly n: number; readonly t: number } | undefined;
   /** The number and time of the first checkpoint, if the service recorded that it purged all earlier audit records. */
   readonly begins: { readonly n: number; readonly t: number } | undefined;
+  /** The earlier instance keys that signed parts of the trail, oldest first, each with its last checkpoint's number. */
+  readonly formerKeys: readonly { readonly fingerprint: string; readonly through: number }[];
+}
+
+/** A checkpoint that is validly signed, but by a different key from the expected one. */
+interface ForeignCheckpoint extends KnownCheckpoint {
+  readonly signer: string;
 }
 
 /**
@@ -65,6 +72,7 @@ export const purgeAct = 'audit.purge';
 export function purgeObject(n: number): string {
   return `checkpoint/${n}`;
 }
+const unexpectedKey = 'The checkpoint is not signed by the expected instance key';
 const purgeObjectForm = /^checkpoint\/([1-9]\d{0,14})$/;
 
 /**
@@ -76,6 +84,8 @@ export class AuditVerifier {
   readonly #findings: AuditFinding[] = [];
   readonly #replicas = new Map<string, KnownReplica>();
   readonly #checkpoints = new Map<number, KnownCheckpoint>();
+  /** The checkpoints of other keys, by their hash. */
+  readonly #foreign = new Map<string, ForeignCheckpoint>();
   /**
    * The highest sequence number seen so far for each replica in each log file, to detect audit records that are out of
    * order.
@@ -85,8 +95,9 @@ export class AuditVerifier {
 
   /**
    * Creates a verifier for the audit trail of one installation.
-   * @param fingerprint - The thumbprint of the service's signing key (the instance key). The verifier accepts only
-   *   checkpoints that this key has signed.
+   * @param fingerprint - The thumbprint of the service's signing key (the instance key). The verifier accepts the
+   *   checkpoints that this key has signed. If admins replaced the key, it also accepts the earlier checkpoints that are
+   *   linked to this key's first checkpoint by an unbroken chain of hashes.
    */
   constructor(fingerprint: string) {
     this.#fingerprint = fingerprint;
@@ -110,8 +121,10 @@ export class AuditVerifier {
    * be complete since the last purge.
    */
   report(expected: { readonly from?: number; readonly through?: number } = {}): AuditReport {
-    const ordered = [...this.#checkpoints.values()].toSorted((a, b) => a.claims.n - b.claims.n);
-    const findings = [...this.#findings];
+    const own = [...this.#checkpoints.values()].toSorted((a, b) => a.claims.n - b.claims.n);
+    const inherited = this.#listInherited(own[0]);
+    const ordered = [...inherited, ...own];
+    const findings = [...this.#findings, ...this.#reportForeign(new Set(inherited), own.at(-1)?.claims)];
     const { covered, beginning } = checkCoverage(this.#replicas, ordered, expected.from, findings);
     const known = expected.through ?? 0;
     const reached = ordered.at(-1)?.claims.n ?? 0;
@@ -147,7 +160,32 @@ export class AuditVerifier {
       uncovered,
       last: summariseCheckpoint(ordered.at(-1)?.claims),
       begins: summariseCheckpoint(beginning?.claims),
+      formerKeys: inherited
+        .filter(({ claims }) => claims.next !== undefined)
+        .map(({ signer, claims }) => ({ fingerprint: signer, through: claims.n })),
     };
+  }
+
+  /**
+   * Follows the hashes back from the expected key's first checkpoint, and returns the checkpoints that they reach, oldest
+   * first. The signature of an earlier key proves nothing by itself, because admins replace a key that may be stolen.
+   */
+  #listInherited(first: KnownCheckpoint | undefined): readonly ForeignCheckpoint[] {
+    if (first?.claims.former === undefined) return [];
+    const findBefore = ({ claims }: KnownCheckpoint) => this.#foreign.get(claims.prev ?? '');
+    const inherited: ForeignCheckpoint[] = [];
+    for (let each = findBefore(first); each !== undefined; each = findBefore(each)) inherited.push(each);
+    return inherited.toReversed();
+  }
+
+  #reportForeign(inherited: ReadonlySet<ForeignCheckpoint>, last: CheckpointClaims | undefined): AuditFinding[] {
+    const describe = (n: number): string =>
+      last?.next !== undefined && n > last.n
+        ? `${unexpectedKey}, which was replaced after checkpoint ${last.n}; verify the trail with the service's new fingerprint`
+        : unexpectedKey;
+    return [...this.#foreign.values()]
+      .filter((each) => !inherited.has(each))
+      .map(({ claims, file, line }) => ({ kind: 'signature', what: describe(claims.n), file, line }));
   }
 
   #addRecord({ rep, seq, void: voids, act, obj }: AuditRecordClaims, bytes: Uint8Array, place: Place): void {
@@ -177,25 +215,22 @@ export class AuditVerifier {
 
   #addCheckpoint(text: string, place: Place): void {
     const { ckpt, key: jwk } = checkpointLine(parseCanonical(text), '');
-    const claims = this.#verify(ckpt, jwk);
-    if (claims === undefined) {
-      this.#addFinding('signature', 'The checkpoint is not signed by the expected instance key', place);
+    const verified = verifyWithOwnKey(ckpt, jwk);
+    if (verified === undefined) {
+      this.#addFinding('signature', unexpectedKey, place);
+      return;
+    }
+    const { claims, signer } = verified;
+    if (signer !== this.#fingerprint) {
+      const hash = checkpointHash(ckpt);
+      if (this.#foreign.has(hash)) this.#repeated += 1;
+      else this.#foreign.set(hash, { ...place, jws: ckpt, claims, signer });
       return;
     }
     const known = this.#checkpoints.get(claims.n);
     if (known === undefined) this.#checkpoints.set(claims.n, { ...place, jws: ckpt, claims });
     else if (known.jws === ckpt) this.#repeated += 1;
     else this.#addFinding('link', `There are two different checkpoints with number ${claims.n}`, place);
-  }
-
-  #verify(ckpt: string, jwk: Readonly<Record<string, string>>): CheckpointClaims | undefined {
-    try {
-      const key: VerifyingKey = importVerifyingKey(jwk);
-      return key.thumbprint === this.#fingerprint ? verifyCheckpoint(ckpt, key) : undefined;
-    } catch (error) {
-      if (isProblemError(error)) return undefined;
-      throw error;
-    }
   }
 
   #getOrCreateReplica(id: string): KnownReplica {
@@ -209,6 +244,20 @@ export class AuditVerifier {
 
   #addFinding(kind: AuditFindingKind, what: string, { file, line }: Place): void {
     this.#findings.push({ kind, what, file, line });
+  }
+}
+
+/** Verifies a checkpoint with the key in its own line. The caller must decide whether to trust that key (`signer`). */
+function verifyWithOwnKey(
+  ckpt: string,
+  jwk: Readonly<Record<string, string>>,
+): { readonly claims: CheckpointClaims; readonly signer: string } | undefined {
+  try {
+    const key: VerifyingKey = importVerifyingKey(jwk);
+    return { claims: verifyCheckpoint(ckpt, key), signer: key.thumbprint };
+  } catch (error) {
+    if (isProblemError(error)) return undefined;
+    throw error;
   }
 }
 

@@ -230,8 +230,12 @@ export const imageDigest = matching(imageDigestForm, 'sha256: and 64 hexadecimal
 const replicaId = base64url({ exactly: 11 });
 
 const checkpointShape = object({
-  au: array(tuple(replicaId, integer(1), hash), limits.replicasPerCheckpoint, 1),
+  au: array(tuple(replicaId, integer(1), hash), limits.replicasPerCheckpoint),
+  /** The previous instance key, in the first checkpoint of the key that replaced it. */
+  former: optional(publicJwk),
   n: integer(1),
+  /** The fingerprint of the next instance key, in the last checkpoint of a key that was replaced. */
+  next: optional(hash),
   prev: optional(hash),
   rev: integer(),
   t: seconds,
@@ -240,19 +244,21 @@ export type CheckpointClaims = ReturnType<typeof checkpointShape>;
 
 /**
  * Validates the payload of an audit checkpoint. Every checkpoint except the first must have the previous checkpoint's
- * hash (`prev`), and the list of covered records (`au`) must not name a replica twice.
+ * hash (`prev`), and the list of covered records (`au`) must not name a replica twice. That list may be empty only in
+ * the two checkpoints that mark a change of the instance key.
  * @throws 'bad_encoding'
  */
 export const checkpointClaims: Reader<CheckpointClaims> = (value, at) => {
   const claims = checkpointShape(value, at);
   const isValid =
     (claims.n === 1) === (claims.prev === undefined) &&
+    (claims.au.length > 0 || claims.next !== undefined || claims.former !== undefined) &&
     new Set(claims.au.map(([replica]) => replica)).size === claims.au.length;
   if (!isValid) {
     throw new ProblemError('bad_encoding', {
       reason: 'checkpoint_form',
       detail:
-        'The audit checkpoint is malformed: every checkpoint except the first must have "prev", the first must not, and "au" must not list a replica twice',
+        'The audit checkpoint is malformed: every checkpoint except the first must have "prev", the first must not, and "au" must not be empty or list a replica twice',
     });
   }
   return claims;

@@ -57,11 +57,12 @@ export const auditVerifyCommand = defineCommand({
       }
     }
     const report = verifier.report(expected);
-    const { findings, last, begins, ...counts } = report;
+    const { findings, last, begins, formerKeys, ...counts } = report;
     const count = findings.length;
     const result = {
       isWhole: count === 0,
       ...counts,
+      ...(formerKeys.length === 0 ? {} : { formerKeys: formerKeys.map((key) => ({ ...key })) }),
       firstCheckpoint: begins && { ...begins },
       lastCheckpoint: last && { ...last },
       fingerprint,
@@ -112,6 +113,7 @@ function formatReport(report: AuditReport, fingerprint: string): readonly Row[] 
     ],
     ['not covered', uncovered === 0 ? '0' : `${uncovered} records: no signed checkpoint covers them yet`],
     ['signed by', fingerprint],
+    ['earlier key', report.formerKeys.map((key) => `${key.fingerprint}, until checkpoint ${key.through}`)],
     ['finding', findings.slice(0, maxShownFindings).map(describeFinding)],
     ['', rest > 0 ? `and ${rest} more` : undefined],
   ];
