@@ -36,6 +36,8 @@ export const auditActs = [
   'authority.publish',
   'authority.switch',
   'authority.retire',
+  /** The service signed a CA's certificate again with a longer validity period, because the CA could not issue. */
+  'authority.extend',
   'peer.unseal',
   'workload.enrol',
   'workload.renew',

@@ -38,7 +38,37 @@ export async function createAuthority(options: {
   /** The CA's lifetime in seconds. The default is 90 days. */
   readonly lifetimeSeconds?: number;
 }): Promise<Authority> {
-  const key = generateSigningKey('P-256');
+  return certify(generateSigningKey('P-256'), options.trustDomain, {
+    notBefore: options.nowSeconds - workloadLifetimes.backdated,
+    notAfter: options.nowSeconds + (options.lifetimeSeconds ?? workloadLifetimes.authority),
+  });
+}
+
+/**
+ * Signs a CA's certificate again, so that it is valid now and for at least `seconds` more. The key and the name stay the
+ * same, and the validity period only grows. Every certificate that the CA has issued therefore stays valid, even if
+ * `nowSeconds` comes from a wrong clock.
+ */
+export function extendAuthority(
+  { key, notBefore, notAfter }: Authority,
+  options: { readonly trustDomain: string; readonly nowSeconds: number; readonly seconds: number },
+): Promise<Authority> {
+  return certify(key, options.trustDomain, {
+    notBefore: Math.min(notBefore, options.nowSeconds - workloadLifetimes.backdated),
+    notAfter: Math.max(notAfter, options.nowSeconds + options.seconds),
+  });
+}
+
+/** Returns whether a CA is valid now, and stays valid for at least `seconds`. */
+export function isValidFor({ notBefore, notAfter }: TrustedAuthority, nowSeconds: number, seconds: number): boolean {
+  return notBefore <= nowSeconds && notAfter - nowSeconds >= seconds;
+}
+
+async function certify(
+  key: SigningKey,
+  trustDomain: string,
+  validity: Pick<TrustedAuthority, 'notBefore' | 'notAfter'>,
+): Promise<Authority> {
   const publicKey = getVerifyingKey(key);
   // Give each CA a unique name. Otherwise, a verifier could tell two CAs apart only by trying both keys.
   const name = `CN=Letterlock workloads ${key.thumbprint.replaceAll(/[^A-Za-z0-9]/g, '').slice(0, 16)}`;
@@ -47,11 +77,10 @@ export async function createAuthority(options: {
     issuer: name,
     publicKey,
     signingKey: key,
-    notBefore: options.nowSeconds - workloadLifetimes.backdated,
-    notAfter: options.nowSeconds + (options.lifetimeSeconds ?? workloadLifetimes.authority),
-    extensions: await buildAuthorityExtensions(options.trustDomain, publicKey),
+    ...validity,
+    extensions: await buildAuthorityExtensions(trustDomain, publicKey),
   });
-  return { ...readAuthority(der, options.trustDomain), key };
+  return { ...readAuthority(der, trustDomain), key };
 }
 
 /** The checks of a CA certificate, in order. Each has a name, and a function that returns true for a violation. */

@@ -9,6 +9,8 @@ import { FixedClock } from '../store/testing/fixed-clock.ts';
 import { authoritiesPath, decodeAuthorities, encodeAuthorities, type AuthorityState } from './authority-record.ts';
 import { createAuthority } from './authority.ts';
 import { proveWorkload } from './issue.ts';
+import { parseSvid } from './parse-svid.ts';
+import { scheduleCaReplacement } from './replacement.ts';
 import { agentKey, authority, forge, identity, nowSeconds, trustDomain } from './testing/forge.ts';
 import { createInitialState, computeRotationTimes } from './rotation.ts';
 import { WorkloadAuthorities } from './workload-authorities.ts';
@@ -161,13 +163,95 @@ describe('WorkloadAuthorities', () => {
 
   test('does not rotate while the clock is in doubt', async () => {
     const a = await world.open();
-    world.clock.step(365 * 86_400);
+    world.clock.step(80 * 86_400);
     world.clock.certain = undefined;
     expect(await a.advance()).toBeUndefined();
-    world.clock.step(-365 * 86_400);
-    world.clock.certain = 'now';
-    expect(await a.advance()).toBeUndefined();
     expect(a.trusted).toHaveLength(1);
+  });
+
+  test.each([
+    { name: 'one CA', steps: 0 },
+    { name: 'a published successor', steps: 1 },
+    { name: 'a retiring predecessor', steps: 2 },
+  ])(
+    'issues certificates after an outage of a year that began with $name, although the clock is in doubt',
+    async ({ steps }) => {
+      const a = await world.open();
+      for (let step = 0; step < steps; step += 1) {
+        await a.advance({ isRequested: true });
+        world.clock.advance(2 * 3600);
+      }
+      world.clock.advance(365 * 86_400);
+      world.clock.certain = undefined;
+      await expect(a.issue(workload, key)).rejects.toMatchObject({ reason: 'authority_expired' });
+      expect([await a.advance(), await a.advance()]).toEqual(['extend', undefined]);
+      const { der } = await a.issue(workload, key);
+      expect((await world.open()).parse(der).identity).toEqual(identity);
+      expect(claimsOf(a).seq).toBe(steps + 2);
+
+      // Once the clock is trusted, rotation resumes, and never reaches a CA that cannot issue.
+      world.clock.certain = 'now';
+      world.clock.advance(1);
+      expect(await a.advance()).toBe(['publish', 'switch', 'retire'][steps]);
+      expect((await a.issue(workload, key)).notAfter).toBe(world.clock.nowSeconds() + 3600);
+    },
+  );
+
+  test('extends an expired CA while the confirmed time still lags behind a short outage', async () => {
+    const a = await world.open();
+    world.clock.certain = nowSeconds;
+    world.clock.advance(91 * 86_400);
+    expect(await a.advance()).toBe('extend');
+  });
+
+  test.each([
+    { name: 'ahead', seconds: 3650 * 86_400, step: 'publish' },
+    { name: 'behind', seconds: -3650 * 86_400, step: undefined },
+  ])('a replica whose clock is ten years $name invalidates no certificate', async ({ seconds, step }) => {
+    const [right, wrong] = [await world.open(), await world.open()];
+    const { der } = await right.issue(workload, key);
+    const before = right.trusted[0]!;
+    world.clock.step(seconds);
+    world.clock.certain = undefined;
+    expect([await wrong.advance(), await wrong.advance()]).toEqual(['extend', undefined]);
+    world.clock.step(-seconds);
+    expect(await right.advance()).toBeUndefined();
+    expect(right.parse(der).identity).toEqual(identity);
+    // An agent that still has the previous bundle accepts the new certificates too.
+    const rules = { trustDomain, authorities: [before], nowSeconds };
+    expect(parseSvid((await right.issue(workload, key)).der, rules).identity).toEqual(identity);
+    // A CA that was extended beyond its lifetime is replaced once the clock is trusted.
+    world.clock.certain = 'now';
+    expect(await right.advance()).toBe(step);
+  });
+
+  test('signs a bundle that is valid at the true time when the clock is behind', async () => {
+    const { store, barrier } = world;
+    const behind = 30 * 86_400;
+    const clock = new FixedClock(nowSeconds - behind);
+    const audit = new AuditTrail({ replica: 'AAAAAAAAAA1', barrier, clock });
+    const options = { store, barrier, audit, clock, trustDomain, instanceKey, getSecondsBehind: () => behind };
+    expect(claimsOf(await WorkloadAuthorities.open(options)).exp).toBe(nowSeconds + 7 * 86_400);
+  });
+
+  test.each([
+    { name: 'one CA', isRotating: false, steps: ['publish', 'switch', 'retire'] },
+    { name: 'a published successor', isRotating: true, steps: ['switch', 'retire', 'publish', 'switch', 'retire'] },
+  ])('replaces every CA once after a change of admins that finds $name', async ({ isRotating, steps }) => {
+    const a = await world.open();
+    if (isRotating) await a.advance({ isRequested: true });
+    const known = a.trusted.map(({ read }) => read.key.thumbprint);
+    const taken: string[] = [];
+    for (let round = 0; round < 7; round += 1) {
+      await scheduleCaReplacement({ store: world.store, barrier: world.barrier, trustDomain }, 2);
+      const { der } = await a.issue(workload, key);
+      const step = await a.advance();
+      if (step !== undefined) taken.push(step);
+      expect(a.parse(der).identity).toEqual(identity);
+      world.clock.advance(4 * 3600);
+    }
+    expect(taken).toEqual(steps);
+    expect(known).not.toContain(a.trusted[0]!.read.key.thumbprint);
   });
 
   test('uses the configured lifetimes', async () => {

@@ -7,9 +7,10 @@ import { signBundle, type SigningKey, type VerifyingKey } from '@letterlock/cryp
 import { encodeBase64url, ProblemError, workloadLifetimes } from '@letterlock/protocol';
 import { commitChange, buildServiceFacts, type AuditAct, type AuditedStore } from '../audit/index.ts';
 import { authoritiesPath, decodeAuthorities, encodeAuthorities, type AuthorityState } from './authority-record.ts';
-import { createAuthority, type TrustedAuthority } from './authority.ts';
+import { createAuthority, extendAuthority, isValidFor, type Authority, type TrustedAuthority } from './authority.ts';
 import { issueServerCertificate, issueSvid, type IssuedCertificate, type ProvenWorkload } from './issue.ts';
 import { parseSvid, type Svid } from './parse-svid.ts';
+import { isReplacementDue } from './replacement.ts';
 import { applyStep, defaultRotationTimes, findDueStep, createInitialState, listTrusted } from './rotation.ts';
 import type { RotationStep, RotationTimes } from './rotation.ts';
 
@@ -18,12 +19,19 @@ export interface WorkloadAuthoritiesOptions extends AuditedStore {
   readonly instanceKey: SigningKey;
   /** The schedule for rotating the CA. The default is `defaultRotationTimes`. */
   readonly times?: RotationTimes;
+  /** Returns how far this server's clock may be behind the true time. The default is 0. */
+  readonly getSecondsBehind?: () => number;
 }
 
 interface LoadedAuthorities {
   readonly state: AuthorityState;
   /** The store revision of the CA record. A rotation step is written only if the record still has this revision. */
   readonly revision: number;
+}
+
+interface PlannedChange {
+  readonly step: RotationStep | 'extend';
+  readonly state: AuthorityState;
 }
 
 /** The number of attempts to load or create the first CA. Another replica may be writing at the same time. */
@@ -121,7 +129,8 @@ export class WorkloadAuthorities implements Disposable {
    */
   bundle(): string {
     const state = this.#state;
-    const iat = this.#options.clock.nowSeconds();
+    // The leader publishes the bundle for all agents, so a leader whose clock is behind must not sign an expired one.
+    const iat = this.#options.clock.nowSeconds() + (this.#options.getSecondsBehind?.() ?? 0);
     const isFresh = this.#bundle?.seq === state.seq && iat - this.#bundle.signedAt < workloadLifetimes.bundle / 2;
     if (this.#bundle === undefined || !isFresh) {
       const jws = signBundle(this.#options.instanceKey, {
@@ -164,30 +173,57 @@ export class WorkloadAuthorities implements Disposable {
   }
 
   /**
-   * Reloads the CAs, and takes the next rotation step if it is due. No step is taken while the server's clock is
-   * unreliable. Call this every minute, on any or all replicas.
+   * Reloads the CAs, and takes the next rotation step if it is due. No rotation step is taken while the server's clock is
+   * unreliable. If no step is due and the signing CA cannot issue a certificate of full length, the CA is extended
+   * instead. Call this every minute, on any or all replicas.
    * @param options - Set `isRequested` to start a rotation now, even if the signing CA is not close to its expiry.
    * @returns The step that this call took, if any.
    */
   async advance(
     options: { readonly isRequested: boolean } = { isRequested: false },
-  ): Promise<RotationStep | undefined> {
+  ): Promise<RotationStep | 'extend' | undefined> {
     await this.refresh();
     const { state, revision } = this.#required;
+    const change = (await this.#planRotation(state, options.isRequested)) ?? (await this.#planExtension(state));
+    if (change === undefined) return undefined;
+    const isTaken = await this.#store(change.state, revision, `authority.${change.step}`);
+    await this.refresh();
+    return isTaken ? change.step : undefined;
+  }
+
+  async #planRotation(state: AuthorityState, isRequested: boolean): Promise<PlannedChange | undefined> {
+    const { clock } = this.#options;
     // Use the latest time that is confirmed to be in the past, not the machine's clock. A clock that is ahead would
     // retire a CA too early, which would invalidate every certificate that the CA issued.
-    const nowSeconds = this.#options.clock.certainSeconds();
+    const nowSeconds = clock.certainSeconds();
     if (nowSeconds === undefined) return undefined;
-    const step = findDueStep(state, nowSeconds, this.#times, options);
+    // A replica whose clock was far ahead may have extended the CA by years.
+    const isTooLong = state.signing.notAfter - clock.nowSeconds() > this.#times.lifetime + workloadLifetimes.backdated;
+    const step = findDueStep(state, nowSeconds, this.#times, {
+      isRequested: isRequested || isTooLong || (await isReplacementDue(this.#options, state.signing)),
+    });
     if (step === undefined) return undefined;
     const fresh = step === 'publish' ? await this.#create() : undefined;
-    const isTaken = await this.#store(
-      applyStep(state, step, nowSeconds, fresh) as AuthorityState,
-      revision,
-      `authority.${step}`,
-    );
-    await this.refresh();
-    return isTaken ? step : undefined;
+    return { step, state: applyStep(state, step, nowSeconds, fresh) as AuthorityState };
+  }
+
+  /**
+   * Extends the signing CA and its successor, if the signing CA cannot issue by this machine's clock. After a long outage
+   * that clock is right but not trusted. If it is wrong instead, an extension takes nothing from the other replicas.
+   */
+  async #planExtension(state: AuthorityState): Promise<PlannedChange | undefined> {
+    const { trustDomain, clock } = this.#options;
+    const { leaf, renewBefore } = this.#times;
+    const nowSeconds = clock.nowSeconds();
+    if (isValidFor(state.signing, nowSeconds, leaf)) return undefined;
+    // With only `renewBefore` left, the CA is due for rotation as soon as the clock is trusted.
+    const extension = { trustDomain, nowSeconds, seconds: Math.max(renewBefore, 2 * leaf) };
+    const signing = await extendAuthority(state.signing, extension);
+    const next = state.next && {
+      ...state.next,
+      authority: await extendAuthority(state.next.authority as Authority, extension),
+    };
+    return { step: 'extend', state: { ...state, seq: state.seq + 1, signing, ...(next && { next }) } };
   }
 
   /** Drops the private keys. No certificate can be issued afterwards. */

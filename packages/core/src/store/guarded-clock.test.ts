@@ -241,3 +241,21 @@ describe('decoding the times in the store', () => {
     expect(readCheckpointTime(Buffer.from(`e30.${payload}.AA`))).toBe(start);
   });
 });
+
+describe('isOutvoted()', () => {
+  test.each([
+    { name: 'only the one wrong clock of three', offsets: [0, 0, year], outvoted: [false, false, true] },
+    {
+      name: 'a clock that is behind, although it matches the store',
+      offsets: [0, year, year],
+      outvoted: [true, false, false],
+    },
+    { name: 'neither of two clocks that disagree', offsets: [0, year], outvoted: [false, false] },
+    { name: 'none of three clocks that all disagree', offsets: [0, day, year], outvoted: [false, false, false] },
+    { name: 'no clock that is only slightly off', offsets: [0, 0, 200], outvoted: [false, false, false] },
+  ])('is true for $name', ({ offsets, outvoted }) => {
+    const replicas = offsets.map((offset, index) => new Replica(`replica-${index}`, start + offset));
+    run(120, ...replicas);
+    expect(replicas.map(({ clock }) => clock.isOutvoted(300))).toEqual(outvoted);
+  });
+});

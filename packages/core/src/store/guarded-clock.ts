@@ -124,6 +124,20 @@ export class GuardedClock implements Clock {
   }
 
   /**
+   * Returns whether most replicas agree on a time that differs from this clock by more than `seconds`. With fewer than
+   * three replicas, the result is always false, because nothing shows which of two clocks is wrong.
+   */
+  isOutvoted(seconds: number): boolean {
+    const now = this.monotonicSeconds();
+    const votes = [...this.#others]
+      .filter(([name, { seenAt }]) => name !== checkpointSource && now - seenAt < silentSeconds)
+      .map(([, { aheadSeconds }]) => aheadSeconds);
+    const countNear = (vote: number): number =>
+      votes.filter((each) => Math.abs(each - vote) <= toleratedSeconds).length;
+    return votes.some((vote) => Math.abs(vote) > seconds && countNear(vote) > (votes.length + 1) / 2);
+  }
+
+  /**
    * Checks this server's clock against the times in the store. Call this method every few seconds.
    * @returns The clock record to write to the store, or undefined if this replica need not report its clock yet.
    */

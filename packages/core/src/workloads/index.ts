@@ -17,6 +17,7 @@ export {
   type RetentionSweep,
 } from './binding-keys/retained-bindings.ts';
 export type { NamedPod, RestartEvent, RestartPorts } from './restarts/restart-turns.ts';
+export { rotateStoredKeys } from './rotate-stored-keys.ts';
 export { TokenWriters } from './enrolment/token-writers.ts';
 export { WorkloadLedger } from './status/workload-ledger.ts';
 export { Workloads } from './workloads.ts';

@@ -7,6 +7,7 @@ import type { GuardedClock, Installation, Store } from '@letterlock/core';
 import { clockInDoubtReason, rolledBackReason, serviceStates } from '@letterlock/protocol';
 import type { RunningAudit } from '../audit/run-audit.ts';
 import type { PeerUnsealTask } from '../replicas/unseal-by-peers.ts';
+import type { Session } from '../session/open-session.ts';
 import type { OpenedStore } from '../store/open-store.ts';
 import type { OpenedKubernetes } from './open-kubernetes.ts';
 
@@ -14,7 +15,7 @@ import type { OpenedKubernetes } from './open-kubernetes.ts';
 export interface ReadinessSources {
   /** Aborted when shutdown begins. */
   readonly draining: AbortSignal;
-  readonly installation: Pick<Installation, 'state' | 'alarm' | 'audit'>;
+  readonly installation: Pick<Installation<Session>, 'state' | 'alarm' | 'audit' | 'session'>;
   readonly storage: Pick<OpenedStore, 'store' | 'space' | 'outdated'>;
   readonly clock: Pick<GuardedClock, 'doubt'>;
   readonly audit: Pick<RunningAudit, 'sinks'>;
@@ -38,6 +39,7 @@ export const unreadyReasons = [
   rolledBackReason,
   installationReason,
   'webhook_starting',
+  'ca_unusable',
   'audit_blocked',
   'store_full',
   'store_unavailable',
@@ -61,6 +63,7 @@ export async function findUnreadyReasons(sources: ReadinessSources): Promise<rea
     ...(alarm === undefined ? [] : [alarm]),
     // Until the webhook works, pods that request injection would be rejected, so a rollout or a Helm install must wait.
     ...(kubernetes?.isWebhookStarting() === true ? ['webhook_starting'] : []),
+    ...(installation.session?.isCaUnusable() === true ? ['ca_unusable'] : []),
     ...(installation.audit.isBlocked ? ['audit_blocked'] : []),
     ...(storage.space()?.isFull === true ? ['store_full'] : []),
     ...(isReachable ? [] : ['store_unavailable']),

@@ -35,6 +35,8 @@ export interface ServerProcess extends Omit<OpenWorkloadsOptions, 'ports'> {
 /** The services that handle requests while unsealed, and their background tasks. Sealing disposes of the session. */
 export interface Session extends UnsealedServices, Disposable {
   readonly news: NewsFollower;
+  /** Returns whether agents would reject the certificates that this server issues. Always false outside Kubernetes. */
+  readonly isCaUnusable: () => boolean;
   /**
    * Applies the configured identities and grants, unless that is already done.
    * @throws Any error from core's `applyInitial`.
@@ -70,6 +72,7 @@ export function openSession(keys: Unsealed, server: ServerProcess): Session {
   const owned = components.move();
   return Object.assign(services, {
     news: new NewsFollower({ store, barrier, clock, replica: audit.replica }),
+    isCaUnusable: () => workloads?.isCaUnusable() === true,
     applyInitial: initial.apply,
     stop: async () => {
       await Promise.all(tasks.map((stop) => stop()));

@@ -49,6 +49,8 @@ export interface WorkloadServices extends Omit<KubernetesServices, 'authorities'
   readonly secondFactor: SecondFactor;
   /** The workload CAs. They load asynchronously, so this is undefined for a moment after the unseal. */
   readonly authorities: WorkloadAuthorities | undefined;
+  /** Returns whether agents would reject this server's certificate and those that it issues. */
+  readonly isCaUnusable: () => boolean;
 }
 
 /**
@@ -150,6 +152,7 @@ export function openWorkloads(
     get authorities() {
       return authorities.current;
     },
+    isCaUnusable: () => authorities.isUnusable,
     stop: async () => {
       await Promise.all([stopChecking(), authorities.stop()]);
     },

@@ -7,20 +7,20 @@
 import {
   computePollSeconds,
   WorkloadAuthorities,
-  type Clock,
+  type GuardedClock,
   type RotationTimes,
   type Store,
   type Unsealed,
 } from '@letterlock/core';
 import { certificatePem, getVerifyingKey, type SigningKey } from '@letterlock/crypto';
-import { ProblemError } from '@letterlock/protocol';
+import { ProblemError, workloadLifetimes } from '@letterlock/protocol';
 import type { Logger } from 'pino';
 import { repeat, type RunningTask } from '../process/background.ts';
 
 export interface SessionCasOptions {
   readonly keys: Unsealed;
   readonly store: Store;
-  readonly clock: Clock;
+  readonly clock: GuardedClock;
   readonly log: Logger;
   readonly trustDomain: string;
   readonly times: RotationTimes;
@@ -39,6 +39,14 @@ export interface SessionCasOptions {
 
 /** The retry interval for loading the CAs. It is short, because the store may recover quickly. */
 const openEveryMilliseconds = 1000;
+/** The most steps that can be overdue at once: retire, publish, switch and extend. */
+const maxOverdueSteps = 4;
+
+interface ServedCertificate {
+  readonly seq: number;
+  readonly issuedAtSeconds: number;
+  readonly notAfter: number;
+}
 
 export class SessionCas implements Disposable {
   /** Stops the periodic checks for a due CA rotation, and waits for the check in progress. */
@@ -48,7 +56,8 @@ export class SessionCas implements Disposable {
   #current: WorkloadAuthorities | undefined;
   #isDisposed = false;
   #reportedSeq: number | undefined;
-  #served: { readonly seq: number; readonly renewAtSeconds: number } | undefined;
+  #hasFailed = false;
+  #served: ServedCertificate | undefined;
 
   /** Starts loading the CAs immediately. */
   constructor(options: SessionCasOptions) {
@@ -58,6 +67,7 @@ export class SessionCas implements Disposable {
       everyMilliseconds: openEveryMilliseconds,
       run: () => (this.#current === undefined ? this.#open() : this.#advance(this.#current)),
       onError: (error) => {
+        this.#hasFailed = true;
         if (this.#current === undefined) options.log.warn({ error }, 'Could not load the workload CAs; retrying');
         else options.log.error({ error }, 'Could not rotate the workload CAs or renew the server certificate');
       },
@@ -79,6 +89,16 @@ export class SessionCas implements Disposable {
     return this.#current;
   }
 
+  /**
+   * Whether agents would reject this server's certificate and those that it issues. That is the case if the server could
+   * not issue its own certificate in time, or if most replicas say that its clock is wrong.
+   */
+  get isUnusable(): boolean {
+    const { clock } = this.#options;
+    if (clock.isOutvoted(workloadLifetimes.backdated)) return true;
+    return this.#served === undefined ? this.#hasFailed : !isCurrent(this.#served, clock.nowSeconds());
+  }
+
   /** Discards the CAs' private keys, and makes the listeners serve the certificate from before the unseal again. */
   [Symbol.dispose](): void {
     this.#isDisposed = true;
@@ -91,24 +111,37 @@ export class SessionCas implements Disposable {
   async #open(): Promise<undefined> {
     const { keys, store, clock, log, trustDomain, times } = this.#options;
     const { barrier, audit, instanceKey } = keys;
-    const found = await WorkloadAuthorities.open({ store, barrier, audit, clock, trustDomain, instanceKey, times });
+    const getSecondsBehind = (): number => Math.max(0, -(clock.doubt?.aheadSeconds ?? 0));
+    const options = { store, barrier, audit, clock, trustDomain, instanceKey, times, getSecondsBehind };
+    const found = await WorkloadAuthorities.open(options);
     // The service was sealed while the CAs were loading, so discard their keys.
     if (this.#isDisposed) {
       found[Symbol.dispose]();
-      return;
+      return undefined;
     }
     this.#current = found;
     log.info({ seq: found.seq }, 'Opened the workload CAs');
-    await this.#publish(found);
+    await this.#advance(found);
+    // Check again soon, because no CA rotates before the server has compared its clock with the store.
+    return undefined;
   }
 
-  async #advance(authorities: WorkloadAuthorities): Promise<number | undefined> {
-    const step = await authorities.advance();
-    if (step !== undefined) this.#options.log.warn({ step, seq: authorities.seq }, 'Rotated the workload CAs');
-    await this.#publish(authorities);
-    // After a step of the CA rotation, check again soon. More steps may be overdue if the service was sealed for a long
-    // time.
-    return step === undefined ? this.#advanceEveryMilliseconds : undefined;
+  async #advance(authorities: WorkloadAuthorities): Promise<number> {
+    const { log } = this.#options;
+    try {
+      // Several steps may be overdue after an outage. Take them all before agents receive a trust bundle.
+      for (let count = 0; count < maxOverdueSteps; count += 1) {
+        const step = await authorities.advance();
+        if (step === undefined) break;
+        if (step === 'extend')
+          log.warn({ seq: authorities.seq }, 'Extended the workload CA, because it could not issue certificates');
+        else log.warn({ step, seq: authorities.seq }, 'Rotated the workload CAs');
+      }
+    } finally {
+      // A store that is full or unavailable must not stop this server from renewing its certificate with a valid CA.
+      if (!this.#isDisposed) await this.#publish(authorities);
+    }
+    return this.#advanceEveryMilliseconds;
   }
 
   async #publish(authorities: WorkloadAuthorities): Promise<void> {
@@ -120,17 +153,22 @@ export class SessionCas implements Disposable {
 
   /**
    * Reissues this server's TLS certificate from the current workload CA if a renewal is due. A renewal is due halfway
-   * through the certificate's lifetime, and after each step of a CA rotation.
+   * through the certificate's lifetime, after each step of a CA rotation, and after the clock was set back.
    */
   async #renewServed(authorities: WorkloadAuthorities): Promise<void> {
     const { clock, hosts, servedKey, serve, log } = this.#options;
     const now = clock.nowSeconds();
     const { seq, trusted } = authorities;
-    if (this.#served?.seq === seq && now < this.#served.renewAtSeconds) return;
+    const served = this.#served;
+    if (served?.seq === seq && isCurrent(served, now) && now < (served.issuedAtSeconds + served.notAfter) / 2) return;
     const { der, notAfter } = await authorities.issueServer(hosts, getVerifyingKey(servedKey));
     if (this.#isDisposed) return;
     serve(certificatePem(der) + certificatePem(trusted[0]!.der));
-    this.#served = { seq, renewAtSeconds: now + Math.floor((notAfter - now) / 2) };
+    this.#served = { seq, issuedAtSeconds: now, notAfter };
     log.info({ seq, notAfter }, 'Serving a certificate issued by the workload CA');
   }
+}
+
+function isCurrent({ issuedAtSeconds, notAfter }: ServedCertificate, nowSeconds: number): boolean {
+  return issuedAtSeconds - workloadLifetimes.backdated <= nowSeconds && nowSeconds < notAfter;
 }

@@ -6,6 +6,7 @@
  */
 import type { Server } from 'node:https';
 import type { GuardedClock, InjectionSettings, InjectionContext, Installation } from '@letterlock/core';
+import { workloadLifetimes } from '@letterlock/protocol';
 import type { Logger } from 'pino';
 import type { ListenAddress } from '../process/address.ts';
 import { repeat } from '../process/background.ts';
@@ -21,11 +22,11 @@ import { applyTrust, isTrustApplied, publishTrust } from './webhook-trust.ts';
 import { getCertificateExpiry, readTlsFiles, TlsFiles, type TlsMaterial } from '../tls/tls-files.ts';
 import {
   buildCaBundle,
-  createWebhookAuthority,
   decodeWebhookAuthorities,
   encodeWebhookAuthorities,
   issueWebhookCertificate,
   planAuthorities,
+  renewAuthorities,
   type AuthorityPlan,
 } from './webhook-ca.ts';
 
@@ -137,7 +138,9 @@ export function runWebhook(options: WebhookOptions): RunningWebhook {
     const nowSeconds = clock.nowSeconds();
     const plan = await ensureAuthorities(options);
     const signing = plan.signing!;
-    const isDue = served === undefined || getCertificateExpiry(served.certificate) - nowSeconds < renewBeforeSeconds;
+    const leftSeconds = served === undefined ? 0 : getCertificateExpiry(served.certificate) - nowSeconds;
+    // A certificate that has more than its lifetime left was issued before the clock was set back.
+    const isDue = leftSeconds < renewBeforeSeconds || leftSeconds > workloadLifetimes.leafMaximum;
     if (isDue || signedBy !== signing.key.thumbprint) {
       const { service } = config.webhook;
       const hosts = [`${service}.${config.namespace}.svc`, `${service}.${config.namespace}.svc.cluster.local`];
@@ -218,7 +221,7 @@ const untrustedMessage =
   'The API server does not trust the webhook until the Deployment letterlock-webhook-ca has written its CA into the MutatingWebhookConfiguration';
 
 /**
- * Reads the webhook's CAs from their Secret, and adds a new CA if one is due.
+ * Reads the webhook's CAs from their Secret, and renews them if that is due.
  * @throws ApiError if a request fails.
  */
 async function ensureAuthorities({ api, config, clock, trustDomain, log }: WebhookOptions): Promise<AuthorityPlan> {
@@ -226,12 +229,14 @@ async function ensureAuthorities({ api, config, clock, trustDomain, log }: Webho
   for (let attempt = 0; attempt < secretAttempts; attempt += 1) {
     const before = await readSecret(api, place);
     const nowSeconds = clock.nowSeconds();
-    const plan = planAuthorities(decodeWebhookAuthorities(before?.data ?? {}, trustDomain), nowSeconds);
-    const isInDoubt = plan.signing !== undefined && clock.certainSeconds() === undefined;
-    if (!plan.isNewDue || isInDoubt) return plan;
-    const authorities = [await createWebhookAuthority(trustDomain, nowSeconds), ...plan.trusted];
+    const stored = decodeWebhookAuthorities(before?.data ?? {}, trustDomain);
+    const isClockTrusted = clock.certainSeconds() !== undefined;
+    const authorities = await renewAuthorities(stored, { trustDomain, nowSeconds, isClockTrusted });
+    if (authorities === undefined) return planAuthorities(stored, nowSeconds);
     if (await writeSecret(api, place, encodeWebhookAuthorities(authorities), before)) {
-      log.info({ authorities: authorities.length }, 'Created a CA for the webhook');
+      const fields = { authorities: authorities.length };
+      if (isClockTrusted || stored.length === 0) log.info(fields, 'Created a CA for the webhook');
+      else log.warn(fields, "Extended the webhook's CAs, because they were about to expire or had expired");
       return planAuthorities(authorities, nowSeconds);
     }
   }

@@ -8,6 +8,7 @@ import {
   encodeWebhookAuthorities,
   issueWebhookCertificate,
   planAuthorities,
+  renewAuthorities,
 } from './webhook-ca.ts';
 
 const t = 1_790_000_000;
@@ -105,6 +106,27 @@ describe('planAuthorities()', () => {
     expect(leaf.checkHost(hosts[0]!)).toBe(hosts[0]);
     expect(leaf.checkIssued(authority) && leaf.verify(authority.publicKey)).toBe(true);
     expect(Date.parse(leaf.validTo) / 1000).toBe(t + 3600);
+  });
+
+  test.each([
+    { name: 'ahead', at: t + 400 * day },
+    { name: 'behind', at: t - 400 * day },
+    { name: 'close to their expiry', at: t + 150 * day - 3600 },
+  ])('extends the CAs, and removes none, if an untrusted clock is $name', async ({ at }) => {
+    const options = { trustDomain: 'prod.example', nowSeconds: at, isClockTrusted: false };
+    const renewed = (await renewAuthorities([second, first], options))!;
+    expect(renewed.map(({ key }) => key)).toEqual([second.key, first.key]);
+    expect([at, t + 61 * day].map((now) => planAuthorities(renewed, now).trusted.length)).toEqual([2, 2]);
+    expect(await renewAuthorities(renewed, { ...options, nowSeconds: at + 1 })).toBeUndefined();
+  });
+
+  test('replaces a CA that a wrong clock extended, once the clock is trusted', async () => {
+    const options = { trustDomain: 'prod.example', nowSeconds: t + 400 * day, isClockTrusted: false };
+    const extended = (await renewAuthorities([first], options))!;
+    const later = { ...options, nowSeconds: t + day, isClockTrusted: true };
+    const renewed = (await renewAuthorities(extended, later))!;
+    expect(renewed).toHaveLength(2);
+    expect(await renewAuthorities(renewed, later)).toBeUndefined();
   });
 
   test('decodes the CAs that it encoded', () => {

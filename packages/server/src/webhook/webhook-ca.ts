@@ -7,7 +7,14 @@
  * their certificates are never accepted as a pod's certificate.
  * @module
  */
-import { createAuthority, issueServerCertificate, readAuthority, type Authority } from '@letterlock/core';
+import {
+  createAuthority,
+  extendAuthority,
+  isValidFor,
+  issueServerCertificate,
+  readAuthority,
+  type Authority,
+} from '@letterlock/core';
 import {
   certificatePem,
   exportPrivateKey,
@@ -33,6 +40,9 @@ const publishedSeconds = 600;
 /** How long before its creation a webhook CA becomes valid (`notBefore`), to allow for clocks that are behind. */
 const backdatedSeconds = 300;
 
+/** How long before its expiry the signing CA is extended, if the clock is not trusted and no new CA may be created. */
+const extendBeforeSeconds = 86_400;
+
 export interface AuthorityPlan {
   /** The CA to sign with, or undefined if no CA is valid. */
   readonly signing: Authority | undefined;
@@ -55,7 +65,28 @@ export function planAuthorities(stored: readonly Authority[], nowSeconds: number
   // after the webhook's first CA was created, when there is no better choice.
   const signing = trusted.find(isKnown) ?? trusted.at(-1);
   const newest = trusted[0];
-  return { signing, trusted, isNewDue: newest === undefined || newest.notAfter - nowSeconds < renewSeconds };
+  const leftSeconds = (newest?.notAfter ?? nowSeconds) - nowSeconds;
+  // A replica whose clock was far ahead may have extended the CA beyond its lifetime.
+  return { signing, trusted, isNewDue: leftSeconds < renewSeconds || leftSeconds > lifetimeSeconds + backdatedSeconds };
+}
+
+/**
+ * Returns the CAs that must replace the stored ones, or undefined if those need no change.
+ *
+ * With a clock that is not trusted, the stored CAs are extended instead of replaced. That makes the webhook work after a
+ * long outage, and a replica whose clock is wrong cannot remove a CA with which the other replicas sign.
+ */
+export async function renewAuthorities(
+  stored: readonly Authority[],
+  options: { readonly trustDomain: string; readonly nowSeconds: number; readonly isClockTrusted: boolean },
+): Promise<readonly Authority[] | undefined> {
+  const { trustDomain, nowSeconds, isClockTrusted } = options;
+  const { trusted, isNewDue } = planAuthorities(stored, nowSeconds);
+  if (!isNewDue) return undefined;
+  if (isClockTrusted || stored.length === 0) return [await createWebhookAuthority(trustDomain, nowSeconds), ...trusted];
+  if (stored.some((each) => isValidFor(each, nowSeconds, extendBeforeSeconds))) return undefined;
+  const extension = { trustDomain: getWebhookDomain(trustDomain), nowSeconds, seconds: renewSeconds };
+  return Promise.all(stored.map((each) => extendAuthority(each, extension)));
 }
 
 export function createWebhookAuthority(trustDomain: string, nowSeconds: number): Promise<Authority> {

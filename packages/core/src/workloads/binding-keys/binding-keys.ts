@@ -191,6 +191,20 @@ export class BindingKeys implements BindingSlotKeys {
   }
 
   /**
+   * Creates a new key pair for a binding, unless its newest one was stored after the store revision `revision`. Does
+   * nothing if the binding has no key pair.
+   * @param binding - The binding, as `<namespace>/<name>`.
+   * @throws 'unavailable'
+   */
+  async rotateIfOlder(binding: string, revision: number): Promise<void> {
+    await retrying(async () => {
+      const [newest] = await this.#newest.read(binding);
+      if (newest === undefined || newest.entry.createRevision > revision) return true;
+      return (await this.#create(binding, newest)) !== undefined;
+    });
+  }
+
+  /**
    * Deletes all keys of a binding. Secrets that are encrypted to these keys can never be decrypted again.
    * @throws 'unavailable'
    */

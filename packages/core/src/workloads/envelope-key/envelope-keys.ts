@@ -76,14 +76,25 @@ export class EnvelopeKeys implements EnvelopeKeyAccess {
    */
   rotate(permitted: Permitted<'envelope_key.rotate'>, once: OperationOnce): Promise<void> {
     return this.#applyOperation(permitted, once, (generations) => {
-      if (generations.length >= limits.envelopeKeyGenerations) {
-        throw new ProblemError('conflict', {
-          reason: 'envelope_key_limit',
-          detail: `The envelope key can have at most ${limits.envelopeKeyGenerations} generations; retire an older one first`,
-        });
-      }
       const next = this.#generateAfter(generations);
       return { generations: [next, ...generations], changed: [next] };
+    });
+  }
+
+  /**
+   * Adds a generation on the service's own behalf, unless the current one has at least the number `n`. Does nothing if
+   * there is no envelope key yet.
+   * @throws 'unavailable', or 'conflict' if there are too many generations.
+   */
+  async rotateIfOlder(n: number): Promise<void> {
+    const { store, barrier, audit } = this.#options;
+    await retrying(async () => {
+      const { generations, unchanged } = await readEnvelopeKey(this.#options);
+      if (generations[0] === undefined || generations[0].n >= n) return true;
+      const next = this.#generateAfter(generations);
+      const facts = buildServiceFacts('envelope_key.rotate', formatAuditObject(next), 'quorum');
+      const then = [putGenerations(barrier, [next, ...generations])];
+      return (await commitChange(store, audit, [facts], { compare: [unchanged], then })).isApplied;
     });
   }
 
@@ -142,7 +153,14 @@ export class EnvelopeKeys implements EnvelopeKeyAccess {
     });
   }
 
-  #generateAfter([newest]: Generations): EnvelopeKeyGeneration {
+  #generateAfter(generations: Generations): EnvelopeKeyGeneration {
+    if (generations.length >= limits.envelopeKeyGenerations) {
+      throw new ProblemError('conflict', {
+        reason: 'envelope_key_limit',
+        detail: `The envelope key can have at most ${limits.envelopeKeyGenerations} generations; retire an older one first`,
+      });
+    }
+    const [newest] = generations;
     const key = generateOpeningKey('P-256');
     return { n: (newest?.n ?? 0) + 1, at: this.#options.clock.nowSeconds(), kid: key.thumbprint, open: () => key };
   }
