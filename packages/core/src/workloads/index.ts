@@ -7,6 +7,7 @@ export type { EnrolmentAlarm } from './enrolment/suspicions.ts';
 export { WatchFreshness } from './watch-freshness.ts';
 export { BindingKeySweeper } from './binding-keys/binding-key-sweeper.ts';
 export { BindingKeys } from './binding-keys/binding-keys.ts';
+export { DeletionNotes, type DeletionNote, type NotedDeletions } from './binding-keys/deletion-notes.ts';
 export { EnvelopeKeys } from './envelope-key/envelope-keys.ts';
 export { Keepers } from './keepers/keepers.ts';
 export type { KeyRequest } from '../envelopes/delivery-record.ts';

@@ -21,7 +21,7 @@ export const readRetainedList = openObject({
   bindings: array(
     openObject({
       name: text(63),
-      /** The time of destruction in RFC 3339. Absent while the service's clock is in doubt. */
+      /** The time of destruction in RFC 3339. Absent if no deletion was seen, or while the clock is in doubt. */
       destroyAt: optional(text(32)),
       secrets: array(retainedSecret, Infinity),
     }),

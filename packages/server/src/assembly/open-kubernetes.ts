@@ -120,6 +120,7 @@ export function openKubernetes(parts: ServerParts, api: ApiClient | undefined): 
   const controller = new Controller({
     api,
     log,
+    store: parts.storage.store,
     trustDomain,
     namespace: kubernetes.namespace,
     injection,

@@ -7,6 +7,7 @@ import type {
   CachedPod,
   EnvelopeOutcome,
   EnvelopeRequest,
+  NotedDeletions,
   ObservedRecords,
   ObservedSecret,
   PublisherScope,
@@ -14,6 +15,7 @@ import type {
   RetainedValues,
   RetentionSweep,
   SelectingBinding,
+  Store,
   AcceptedAgentConfigs,
 } from '@letterlock/core';
 import { kubernetesGroup } from '@letterlock/protocol';
@@ -44,7 +46,11 @@ export interface UnsealedSources {
    */
   readonly purgeRetained: (sweep: Omit<RetentionSweep, 'purge'>) => Promise<readonly string[]>;
   /** Lists the values that are retained from a namespace's deleted bindings. */
-  readonly listRetained: (namespace: string, exists: (name: string) => boolean) => Promise<readonly RetainedValues[]>;
+  readonly listRetained: (
+    namespace: string,
+    exists: (name: string) => boolean,
+    deletions: NotedDeletions,
+  ) => Promise<readonly RetainedValues[]>;
   /**
    * Runs one step of the task that destroys the bindings' unused encryption keys.
    * @returns Whether more steps remain.
@@ -85,6 +91,8 @@ export interface PublicKeyMembers {
 export interface ControllerOptions {
   readonly api: ApiClient;
   readonly log: Logger;
+  /** The store, for the deletion notes, which even a sealed replica writes. */
+  readonly store: Store;
   readonly trustDomain: string;
   /** The namespace in which the service runs. */
   readonly namespace?: string | undefined;
@@ -119,6 +127,8 @@ export interface ControllerView {
   readonly world: BindingView;
   /** The names of Kubernetes Secrets that bindings claim with `asSecret`. */
   readonly claims: Pick<ClaimIndex, 'find'>;
+  /** Reads the deletion notes of all replicas. Returns undefined until the namespaces have been listed. */
+  readonly readDeletions: () => Promise<NotedDeletions | undefined>;
   /** The last observed state of each binding, by `namespace/name`. */
   readonly observed: Map<string, SelectingBinding>;
   /** The UIDs of the pods that request the agent but do not have it. */

@@ -1,5 +1,5 @@
 import { afterEach, describe, expect, test } from '@jest/globals';
-import type { ObservedRecords } from '@letterlock/core';
+import { DeletionNotes, MemoryStore, type ObservedRecords } from '@letterlock/core';
 import {
   agentImageDigest,
   injectionSettings,
@@ -30,6 +30,7 @@ afterEach(async () => {
 
 function start() {
   const api = new FakeApi();
+  const store = new MemoryStore();
   const facts = {
     isLeading: true,
     isSealed: false,
@@ -69,6 +70,7 @@ function start() {
   const controller = new Controller({
     api,
     log,
+    store,
     trustDomain: 'prod.example',
     namespace: 'platform',
     service: 'https://letterlock:8443',
@@ -82,7 +84,7 @@ function start() {
     unsealed: () => (facts.isSealed ? undefined : sources),
   });
   running.push(controller);
-  return { api, clock, facts, records, controller, purged, reported, publishedWrites };
+  return { api, store, clock, facts, records, controller, purged, reported, publishedWrites };
 }
 
 const binding = (spec: object = {}) => ({
@@ -555,6 +557,24 @@ describe('the controller', () => {
     facts.isLeading = true;
     await until(async () => (await read(api, `${bindings}/db`)) === undefined);
     expect(purged).toEqual(['shop/db']);
+  });
+
+  test('notes a deletion while sealed and not leading, and withdraws the note when the binding is recreated', async () => {
+    const { api, store, controller, facts } = start();
+    Object.assign(facts, { isSealed: true, isLeading: false });
+    await store.transact({ compare: [], then: [{ do: 'put', key: 'sys/seal', value: new Uint8Array(1) }] });
+    const system = { apiVersion: 'v1', kind: 'Namespace', metadata: { name: 'kube-system' } };
+    const created = await api.send({ method: 'POST', path: '/api/v1/namespaces', body: system });
+    const notes = new DeletionNotes(store, (created as { readonly metadata: { readonly uid: string } }).metadata.uid);
+    const findNote = async () => (await notes.read()).find('shop', 'db');
+    await api.send({ method: 'POST', path: bindings, body: binding({ deletionPolicy: 'Purge' }) });
+    controller.start();
+    await until(() => controller.hasBindings);
+    await api.send({ method: 'DELETE', path: `${bindings}/db` });
+    await until(async () => (await findNote()) !== undefined);
+    expect(await findNote()).toEqual({ retainSeconds: 0 });
+    await api.send({ method: 'POST', path: bindings, body: binding() });
+    await until(async () => (await findNote()) === undefined);
   });
 
   test('removes the finalizer and purges nothing when a binding changes from Purge to Retain', async () => {

@@ -9,6 +9,7 @@ import { buildApiPath } from '../kube/api-client.ts';
 import { createBindingReconciler } from './secret-binding/binding-reconciler.ts';
 import { ClaimIndex } from './secret-binding/claim-index.ts';
 import { createCleanUpTasks } from './secret-binding/clean-up-tasks.ts';
+import { DeletionRecorder } from './secret-binding/deletion-recorder.ts';
 import { createPublishingTasks } from './secret-binding/publishing.ts';
 import {
   apiVersion,
@@ -60,6 +61,7 @@ export class Controller {
   readonly #queue: WorkQueue;
   readonly #view: ControllerView;
   readonly #podTracker: PodTracker;
+  readonly #deletions: DeletionRecorder;
   readonly #retained: RetainedPublisher;
   readonly #tasks: TaskScheduler;
   #timer: NodeJS.Timeout | undefined;
@@ -70,6 +72,7 @@ export class Controller {
   constructor(options: ControllerOptions) {
     this.#options = options;
     this.#podTracker = new PodTracker(options);
+    this.#deletions = new DeletionRecorder(options);
     const { api, log, nowSeconds } = options;
     const freshness = { pods: new WatchFreshness(options), bindings: new WatchFreshness(options) };
     const all = (version: string, resource: string) => {
@@ -102,6 +105,7 @@ export class Controller {
       ...all('v1', 'namespaces'),
       transform: withoutManagedFields,
       changed: (namespace) => this.#namespaceChanged(namespace),
+      listed: (namespaces) => this.#deletions.identifyCluster(namespaces),
       gone: ({ metadata }) => {
         for (const kind of ['trust', 'retained']) this.#queue.forget(`${kind} ${metadata.name}`);
       },
@@ -133,6 +137,7 @@ export class Controller {
       envelopeIndex: this.#envelopeIndex,
       world: this.world,
       claims: this.#claims,
+      readDeletions: () => this.#deletions.read(),
       observed: this.#observed,
       podsWithoutAgent: this.#podsWithoutAgent,
       servingSinceSeconds: () => this.#servingSinceSeconds,
@@ -213,6 +218,7 @@ export class Controller {
     await Promise.all(this.#informers.map((informer) => informer.stop()));
     await this.#tasks.settle();
     await this.#queue.settle();
+    await this.#deletions.flush();
     await this.#options.events.settle();
   }
 
@@ -243,6 +249,7 @@ export class Controller {
   }
 
   #tick(): void {
+    void this.#deletions.flush();
     if (!this.#options.isLeading()) return;
     this.#queue.tick();
     const sources = this.#options.unsealed();
@@ -257,12 +264,15 @@ export class Controller {
     }
     this.#enqueue('binding', getObjectKey(object));
     this.#enqueue('trust', object.metadata.namespace ?? '');
-    if (before === undefined) this.#retained.created(object.metadata.namespace ?? '');
+    if (before !== undefined) return;
+    this.#retained.created(object.metadata.namespace ?? '');
+    if (this.#hasBindings) this.#deletions.created(object);
   }
 
   #bindingGone(object: KubernetesObject): void {
     const key = getObjectKey(object);
     this.#observed.delete(key);
+    this.#deletions.deleted(object);
     this.#queue.forget(`binding ${key}`);
     this.#enqueue('retained', object.metadata.namespace ?? '');
     this.#queueRecipients(object);

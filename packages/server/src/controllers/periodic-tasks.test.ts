@@ -28,7 +28,11 @@ test('runs one step of the key sweep at a time, and continues after a step fails
 });
 
 test('reports the namespaces in which a sweep retained or purged a deleted binding', async () => {
-  const view = { options: { log: { info: () => undefined } }, world: { isCurrent: () => true } };
+  const view = {
+    options: { log: { info: () => undefined } },
+    world: { isCurrent: () => true },
+    readDeletions: async () => ({}),
+  };
   const reported: string[] = [];
   const [purge] = createCleanUpTasks(view as unknown as ControllerView, (deleted) => reported.push(...deleted.keys()));
   const purgeRetained: UnsealedSources['purgeRetained'] = async ({ retained }) => {
@@ -37,4 +41,23 @@ test('reports the namespaces in which a sweep retained or purged a deleted bindi
   };
   await purge?.run({ purgeRetained } as UnsealedSources);
   expect(reported).toEqual(['shop', 'web']);
+});
+
+test.each([
+  { state: 'stays current', isCurrentLater: true, cleared: 1 },
+  { state: 'becomes stale', isCurrentLater: false, cleared: 0 },
+])('clears the deletion notes $cleared times if the cache $state during a sweep', async (row) => {
+  const facts = { isCurrent: true, cleared: 0 };
+  const readDeletions = async () => ({ clear: async () => void (facts.cleared += 1) });
+  const view = { options: {}, bindings: new Map(), world: { isCurrent: () => facts.isCurrent }, readDeletions };
+  const [purge] = createCleanUpTasks(view as unknown as ControllerView, () => undefined);
+  const purgeRetained: UnsealedSources['purgeRetained'] = async ({ exists, deletions }) => {
+    facts.isCurrent = row.isCurrentLater;
+    exists('shop', 'orders-db');
+    facts.isCurrent = true;
+    await deletions.clear();
+    return [];
+  };
+  await purge?.run({ purgeRetained } as UnsealedSources);
+  expect(facts.cleared).toBe(row.cleared);
 });

@@ -36,7 +36,7 @@ export function createUnsealedSources(
     retain: (binding) => retained.record(binding),
     sweepKeys: () => keySweeper.step([secrets, wraps]),
     purgeRetained: (sweep) => retained.sweep({ ...sweep, purge }),
-    listRetained: (namespace, exists) => retained.list(namespace, exists, secrets),
+    listRetained: (namespace, exists, deletions) => retained.list(namespace, exists, deletions, secrets),
     observeSecret: (path, opens) => (opens === 'Once' ? observeWrap(wraps, path) : observeVersion(secrets, path)),
     applyEnvelope: (request) => envelopes.apply(request),
     consumePublishedWrites: (notify) => secrets.consumePublishedWrites(notify),

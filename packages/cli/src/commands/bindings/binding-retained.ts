@@ -9,7 +9,8 @@ import type { Output } from '../../terminal/output.ts';
 export const bindingRetainedCommand = defineCommand({
   description:
     'When a SecretBinding is deleted, the service retains its values for spec.retainFor, and then destroys them. ' +
-    'Until then, you can recreate the binding, or copy its secrets to another binding.\n\n' +
+    'Until then, you can recreate the binding, or copy its secrets to another binding. ' +
+    'If a binding is missing but the service did not see its deletion, as after a restore, its values are listed and never destroyed.\n\n' +
     `You need no key. The command reads the ConfigMap ${retainedConfigMap.name}, which the service updates a few ` +
     'seconds after a deletion, unless it is sealed. One-time secrets are not listed.',
   options: { ...namespaceOption, ...clusterOptions },
@@ -39,7 +40,7 @@ export async function showRetained(output: Output, kubectl: Kubectl, namespace: 
       row.secret,
       String(row.version),
       row.keyHeldBy ?? 'Pod or Reader',
-      row.destroyAt ?? 'not decided yet',
+      row.destroyAt ?? 'not scheduled',
     ]);
   if (omitted !== undefined) output.warn(`${omitted} more bindings, whose values are destroyed later, are not listed`);
   output.note(

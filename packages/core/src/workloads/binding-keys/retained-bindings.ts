@@ -1,11 +1,15 @@
 /**
  * Tracks how long the secrets of a deleted binding are retained. Each binding has a stored record, which gives the time
- * at which the binding was found to be deleted. The retention period starts when a sweep or a listing first finds
- * the binding missing from a complete list of the cluster's bindings.
+ * at which the binding was found to be deleted. The retention period starts when a sweep or a listing first finds a
+ * deletion note for a binding that does not exist.
+ *
+ * Two rules keep a restored store from losing secrets. A binding that is absent without a deletion note keeps its
+ * secrets indefinitely. And a retention period is paused while no sweeps run, such as in a backup.
  * @module
  */
 import { array, bindingRoot, integer, object, optional, seconds, text } from '@letterlock/protocol';
 import { RecordKind, type Clock, type EncryptedStore, type Found } from '../../store/index.ts';
+import type { NotedDeletions } from './deletion-notes.ts';
 
 /** The settings of a binding that are needed to retain and later purge its secrets after the binding is deleted. */
 export interface RetainedBinding {
@@ -24,7 +28,7 @@ export interface RetainedBinding {
 export interface RetainedValues {
   /** The name of the binding. */
   readonly name: string;
-  /** Undefined if the retention period has not started, because the server's clock is in doubt. */
+  /** Undefined if the retention period has not started: no deletion was seen, or the server's clock is in doubt. */
   readonly destroyAtSeconds: number | undefined;
   /** Each secret with the number of its latest version. */
   readonly secrets: readonly {
@@ -51,9 +55,11 @@ export interface RetainedBindingsOptions extends EncryptedStore {
 export interface RetentionSweep {
   /**
    * Returns whether a binding exists in the cluster. The result must come from a current and complete list of bindings,
-   * because a sweep treats a missing binding as deleted and eventually destroys its secrets.
+   * because a sweep eventually destroys the secrets of a missing binding that was once deleted.
    */
   readonly exists: (namespace: string, name: string) => boolean;
+  /** The deletions that the servers have seen. A complete sweep clears them. */
+  readonly deletions: NotedDeletions;
   /**
    * Destroys a binding's key pairs and secrets. Calling the function again for the same binding must be harmless.
    * @throws 'unavailable'
@@ -61,11 +67,13 @@ export interface RetentionSweep {
   readonly purge: (binding: RetainedBinding) => Promise<void>;
   /** Called for each deleted binding whose retention period has not passed yet. */
   readonly retained?: (namespace: string, name: string, destroyAtSeconds: number) => void;
+  /** Called for each binding that does not exist, although no server has seen its deletion. */
+  readonly missing?: (namespace: string, name: string) => void;
 }
 
 /**
  * A binding's retention settings, stored at `binding/<namespace>/<name>`. `gone` is the time at which a sweep first
- * found that the binding had been deleted.
+ * found that the binding had been deleted, plus the pauses of the retention period since then.
  */
 const retainedRecord = object({
   gone: optional(seconds),
@@ -81,6 +89,16 @@ const records = new RecordKind(
   retainedRecord,
   ({ ns, name }: Pick<RetainedRecord, 'ns' | 'name'>) => `${ns}/${name}`,
 );
+
+/** The time of a recent sweep, stored at `retention/swept`. It is updated only while a retention period runs. */
+const lastSweep = new RecordKind<object, { readonly at: number; readonly v: number }>(
+  'retention',
+  object({ at: seconds, v: integer(1, 1) }),
+  () => 'swept',
+);
+const lastSweepEverySeconds = 60;
+/** A longer time without a sweep does not count towards retention periods. */
+const pauseSeconds = 300;
 
 export class RetainedBindings {
   readonly #options: RetainedBindingsOptions;
@@ -132,54 +150,73 @@ export class RetainedBindings {
    * @returns The purged bindings, as `<namespace>/<name>`.
    * @throws 'unavailable'
    */
-  async sweep({ exists: isThere, purge, retained }: RetentionSweep): Promise<readonly string[]> {
-    const { clock } = this.#options;
+  async sweep({ exists: isThere, deletions, purge, retained, missing }: RetentionSweep): Promise<readonly string[]> {
+    const { clock, store, barrier } = this.#options;
     const purged: string[] = [];
     const now = clock.certainSeconds();
     if (now === undefined) return purged;
+    const sweptAt = await this.#readLastSweep();
+    let isRetaining = false;
     for await (const found of records.every(this.#options)) {
-      const { value: record, unchanged } = found;
-      const { ns: namespace, name, once, retain: retainSeconds, gone } = record;
+      const { ns: namespace, name, once } = found.value;
       // Never purge a binding that exists. If it was deleted and then recreated, it takes over the retained secrets,
       // and the next call of `record()` clears its deletion time (`gone`).
       if (isThere(namespace, name)) continue;
-      this.#known.delete(unchanged.key);
-      const since = gone ?? now;
-      if (now - since < retainSeconds) {
-        if (gone === undefined) await this.#startRetention(found, now, () => isThere(namespace, name));
-        retained?.(namespace, name, since + retainSeconds);
-        continue;
+      this.#known.delete(found.unchanged.key);
+      const period = findPeriod(found.value, deletions, now, sweptAt);
+      if (period === undefined) {
+        missing?.(namespace, name);
+      } else if (period.retain > 0 && now - period.gone < period.retain) {
+        await this.#storePeriod(found, period, () => isThere(namespace, name));
+        retained?.(namespace, name, period.gone + period.retain);
+        isRetaining = true;
+      } else {
+        await purge({ namespace, name, retainSeconds: period.retain, once });
+        await this.forget({ namespace, name });
+        purged.push(`${namespace}/${name}`);
       }
-      await purge({ namespace, name, retainSeconds, once });
-      await this.forget({ namespace, name });
-      purged.push(`${namespace}/${name}`);
     }
+    if (isRetaining && Math.abs(now - sweptAt) >= lastSweepEverySeconds)
+      await store.transact({ compare: [], then: [lastSweep.put(barrier, { at: now, v: 1 })] });
+    await deletions.clear();
     return purged;
   }
 
   /**
-   * Lists the values that are retained from the deleted bindings of one namespace, and starts the retention period of
-   * those bindings that were just deleted. Bindings without a stored value are left out.
+   * Lists the values that are retained from the deleted or missing bindings of one namespace, and starts the retention
+   * period of those bindings that were just deleted. Bindings without a stored value are left out.
    * @param exists - As in `RetentionSweep`, for a binding in this namespace.
    * @throws 'unavailable'
    */
   async list(
     namespace: string,
     exists: (name: string) => boolean,
+    deletions: Pick<NotedDeletions, 'find'>,
     source: LatestVersions,
   ): Promise<readonly RetainedValues[]> {
-    const now = this.#options.clock.certainSeconds();
+    const { clock } = this.#options;
+    const now = clock.certainSeconds();
+    const sweptAt = await this.#readLastSweep();
     const listed: RetainedValues[] = [];
     for await (const found of records.every(this.#options, namespace)) {
-      const { name, retain, gone } = found.value;
-      if (exists(name) || retain === 0) continue;
-      const isStarting = gone === undefined && now !== undefined;
-      const since = isStarting ? await this.#startRetention(found, now, () => exists(name)) : gone;
+      const { name, gone } = found.value;
+      if (exists(name)) continue;
+      const period = findPeriod(found.value, deletions, now ?? clock.nowSeconds(), sweptAt);
+      if (period?.retain === 0) continue;
+      // Only a sweep stores a pause, because it also updates the time from which the pause is measured.
+      const isStarting = period !== undefined && gone === undefined && now !== undefined;
+      const since = isStarting ? await this.#storePeriod(found, period, () => exists(name)) : period?.gone;
+      const isScheduled = period !== undefined && since !== undefined && now !== undefined;
       const secrets = await this.#listSecrets(source, [bindingRoot, namespace, name].join('/'));
       if (secrets.length > 0 && !exists(name))
-        listed.push({ name, destroyAtSeconds: since === undefined ? undefined : since + retain, secrets });
+        listed.push({ name, destroyAtSeconds: isScheduled ? since + period.retain : undefined, secrets });
     }
     return listed;
+  }
+
+  /** Returns 0 if no sweep is recorded, as in a store that an earlier release wrote. */
+  async #readLastSweep(): Promise<number> {
+    return (await lastSweep.read(this.#options, {})).value?.at ?? 0;
   }
 
   async #listSecrets(source: LatestVersions, parent: string): Promise<RetainedValues['secrets']> {
@@ -191,14 +228,15 @@ export class RetainedBindings {
     return secrets.toSorted((a, b) => (a.name < b.name ? -1 : 1));
   }
 
-  /** Stores the time of a binding's deletion unless its record has changed, and returns the time that is now stored. */
-  async #startRetention(
+  /** Stores a binding's retention period unless its record has changed, and returns the start that is now stored. */
+  async #storePeriod(
     { value: record, unchanged }: Found<RetainedRecord>,
-    now: number,
+    period: Period,
     exists: () => boolean,
   ): Promise<number | undefined> {
+    if (record.gone === period.gone && record.retain === period.retain) return period.gone;
     const { store, barrier } = this.#options;
-    await store.transact({ compare: [unchanged], then: [records.put(barrier, { ...record, gone: now })] });
+    await store.transact({ compare: [unchanged], then: [records.put(barrier, { ...record, ...period })] });
     this.#known.delete(unchanged.key);
     const { value: stored, unchanged: isSame } = await records.read(this.#options, record);
     if (stored?.gone === undefined || !exists()) return stored?.gone;
@@ -212,4 +250,26 @@ export class RetainedBindings {
     const { store, barrier } = this.#options;
     await store.transact({ compare: [], then: [records.put(barrier, record)] });
   }
+}
+
+/** A retention period: its start as a Unix time, and its length in seconds. */
+interface Period {
+  readonly gone: number;
+  readonly retain: number;
+}
+
+/** Returns the retention period of a binding that does not exist, or undefined if nothing shows that it was deleted. */
+function findPeriod(
+  { ns, name, gone, retain }: RetainedRecord,
+  deletions: Pick<NotedDeletions, 'find'>,
+  now: number,
+  sweptAt: number,
+): Period | undefined {
+  const note = deletions.find(ns, name);
+  // The note has the binding's last policy. The record may have an older one, from a backup or from before a seal.
+  const noted = note?.retainSeconds ?? retain;
+  if (note !== undefined && (gone === undefined || noted !== retain)) return { gone: now, retain: noted };
+  if (gone === undefined) return undefined;
+  const idleSeconds = now - Math.max(gone, sweptAt);
+  return { gone: idleSeconds > pauseSeconds ? gone + idleSeconds : gone, retain };
 }

@@ -26,6 +26,7 @@ function start() {
     options: { api, log: pino({ level: 'silent' }), nowSeconds: () => 0, unsealed: () => ({ listRetained }) },
     bindings: { get: (key: string) => (facts.existing.has(key) ? {} : undefined) },
     namespaces: new Map(),
+    readDeletions: async () => ({}),
     world: { isCurrent: () => facts.isCurrent },
   } as unknown as ControllerView;
   const queued: string[] = [];

@@ -59,7 +59,9 @@ export function createRetainedPublisher(view: ControllerView, enqueue: (namespac
     if (!world.isCurrent()) return retrySeconds;
     const mayExist = (binding: string): boolean =>
       !world.isCurrent() || bindings.get(`${namespace}/${binding}`) !== undefined;
-    const retained = await sources.listRetained(namespace, mayExist);
+    const deletions = await view.readDeletions();
+    if (deletions === undefined) return retrySeconds;
+    const retained = await sources.listRetained(namespace, mayExist, deletions);
     if (!world.isCurrent()) return retrySeconds;
     const published = findPublished(namespace);
     const path = buildApiPath({ apiVersion: 'v1', resource: 'configmaps', namespace, name });

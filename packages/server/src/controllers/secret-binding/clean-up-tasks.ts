@@ -4,26 +4,48 @@ import type { PeriodicTask } from '../periodic-tasks.ts';
 
 const purgeEveryTicks = 200;
 
-/** @param swept - Receives a description of each namespace's deleted bindings after every sweep. */
+/** @param swept - Receives a description of each namespace's deleted and missing bindings after every sweep. */
 export function createCleanUpTasks(
-  { options, bindings, world }: ControllerView,
+  { options, bindings, world, readDeletions }: ControllerView,
   swept: (deleted: ReadonlyMap<string, string>) => void,
 ): readonly PeriodicTask[] {
+  /** The missing bindings that the previous sweep found, as `namespace/name`. */
+  let reported: ReadonlySet<string> = new Set();
+
   /** Purges the secrets of deleted bindings whose retention period has expired. */
   async function purgeRetained(sources: UnsealedSources): Promise<void> {
     if (!world.isCurrent()) return;
+    const noted = await readDeletions();
+    if (noted === undefined) return;
     // The watch on SecretBindings may fail during the purge, and a stale cache cannot prove that a binding is gone.
     // Before each binding is purged, therefore check again that the cache is up to date.
-    const mayExist = (namespace: string, name: string): boolean =>
-      !world.isCurrent() || bindings.get(`${namespace}/${name}`) !== undefined;
+    let isStale = false;
+    const mayExist = (namespace: string, name: string): boolean => {
+      isStale ||= !world.isCurrent();
+      return isStale || bindings.get(`${namespace}/${name}`) !== undefined;
+    };
+    // A sweep with a stale cache skips bindings, so the next sweep still needs their deletion notes.
+    const deletions = { ...noted, clear: async () => (isStale ? undefined : noted.clear()) };
     const deleted = new Map<string, string>();
     const retained = (namespace: string, name: string, destroyAtSeconds: number): void =>
       void deleted.set(namespace, `${deleted.get(namespace) ?? ''}${name} ${destroyAtSeconds},`);
-    for (const binding of await sources.purgeRetained({ exists: mayExist, retained })) {
+    const absent = new Set<string>();
+    const missing = (namespace: string, name: string): void => {
+      const binding = `${namespace}/${name}`;
+      absent.add(binding);
+      retained(namespace, name, Infinity);
+      if (!reported.has(binding))
+        options.log.warn(
+          { binding },
+          'Retaining the secrets of a binding that is missing but was not seen being deleted',
+        );
+    };
+    for (const binding of await sources.purgeRetained({ exists: mayExist, deletions, retained, missing })) {
       options.log.info({ binding }, 'Purged the secrets of a deleted binding');
       // The binding may have been listed and purged between two sweeps.
       retained(binding.split('/')[0]!, binding, 0);
     }
+    reported = absent;
     swept(deleted);
   }
 

@@ -48,6 +48,7 @@ function start(initial: { readonly hasDefinition?: boolean } = {}) {
   const controller: Controller = new Controller({
     api,
     log,
+    store: world.store,
     trustDomain: 'prod.example',
     service: 'the service',
     forms: () => ({ settings: [], imageDigests: [] }),
