@@ -24,7 +24,7 @@ const decisionLayer: Layer = { modules: [protocol, crypto], folders: ['store', '
 
 const coreFolders: Readonly<Record<string, Layer>> = {
   store: { modules: [protocol, crypto] },
-  audit: { modules: [protocol, crypto], types: ['store'] },
+  audit: { modules: [protocol, crypto], folders: ['store'] },
   proof: { modules: [protocol, crypto], folders: ['store'], types: ['audit'] },
   policy: { modules: [protocol], types: ['proof'] },
   // Registering an identity may require an operation that an admin signed, and `proof` verifies that signature.
@@ -34,6 +34,7 @@ const coreFolders: Readonly<Record<string, Layer>> = {
   secrets: { ...decisionLayer, folders: ['store', 'audit', 'envelopes'] },
   'secret-envelopes': { ...decisionLayer, folders: ['store', 'audit', 'envelopes', 'secrets', 'policy', 'binding'] },
   seal: decisionLayer,
+  backup: { modules: [protocol, crypto], folders: ['store', 'audit', 'seal'] },
   ca: { ...decisionLayer, modules: [protocol, crypto, '@peculiar/x509', 'reflect-metadata'] },
   workloads: {
     modules: [protocol, crypto],

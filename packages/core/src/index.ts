@@ -3,6 +3,7 @@ export * from './policy/index.ts';
 export * from './proof/index.ts';
 export * from './store/index.ts';
 export * from './audit/index.ts';
+export * from './backup/index.ts';
 export * from './identities/index.ts';
 export * from './seal/index.ts';
 export * from './wraps/index.ts';

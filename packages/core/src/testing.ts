@@ -6,6 +6,7 @@ export {
   ProofFixture,
   provenCaller,
 } from './proof/testing/proof-fixture.ts';
+export { backUpAndRestore, takeBackup } from './backup/testing/back-up-and-restore.ts';
 export { openFacts } from './audit/testing/open-facts.ts';
 export * from './store/testing/barrier-contract.ts';
 export * from './store/testing/fake-barrier.ts';

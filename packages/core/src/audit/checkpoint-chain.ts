@@ -6,6 +6,7 @@
  */
 import { getVerifyingKey, type SigningKey, type VerifyingKey } from '@letterlock/crypto';
 import { canonicalize, encodeUtf8, ProblemError, type CheckpointClaims } from '@letterlock/protocol';
+import { backupPaths, decodeRestoreRecord } from '../store/backup-records.ts';
 import type { CallOptions, Clock, Entry, Store, Transaction } from '../store/store.ts';
 import { checkpointPaths } from './checkpoint-paths.ts';
 import { isKeyReplaced, listFormerKeys, readIfSigned, type FormerKey } from './key-handover.ts';
@@ -19,7 +20,7 @@ export interface Head {
   readonly n: number;
   readonly jws: string | undefined;
   readonly modRevision: number;
-  /** The store's revision when the latest checkpoint was read. */
+  /** The store's revision when the latest checkpoint was read, but at least that of the last restored checkpoint. */
   readonly revision: number;
   /** This process's entry in the store's list of replicas that write audit records (the replica register). */
   readonly registered: Entry | undefined;
@@ -87,11 +88,14 @@ export class CheckpointChain {
     // A concurrent read may finish first and see a newer checkpoint. To avoid reporting a false rollback, compare only
     // with the checkpoint that was known when this read started.
     const seen = this.#seen;
-    const keys = [checkpointPaths.head, replicaKey(replica), checkpointPaths.at(seen?.n ?? 0)];
-    const { entries, revision } = await store.transact(
+    const keys = [checkpointPaths.head, replicaKey(replica), checkpointPaths.at(seen?.n ?? 0), backupPaths.restored];
+    const { entries, revision: storeRevision } = await store.transact(
       { compare: [], then: keys.map((key) => ({ do: 'get', key })) },
       options,
     );
+    // A backup can be restored into an etcd whose revisions are lower. A checkpoint with a lower revision than its
+    // predecessor would then look like tampering to `audit verify`.
+    const revision = Math.max(storeRevision, decodeRestoreRecord(entries[3])?.rev ?? 0);
     const jws = decodeEntry(entries[0]);
     const n = jws === undefined ? 0 : readIfSigned(jws, verifier)?.n;
     // Another replica may have replaced the instance key a moment ago. This process is about to follow that change.

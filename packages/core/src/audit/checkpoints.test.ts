@@ -11,7 +11,7 @@ import {
   verifyCheckpoint,
   type SigningKey,
 } from '@letterlock/crypto';
-import type { CheckpointClaims } from '@letterlock/protocol';
+import { canonicalBytes, type CheckpointClaims } from '@letterlock/protocol';
 import { MemoryStore } from '../store/memory-store.ts';
 import type { Store, Transaction } from '../store/store.ts';
 import { FakeBarrier } from '../store/testing/fake-barrier.ts';
@@ -386,3 +386,12 @@ async function put(path: string, text: string): Promise<void> {
 async function remove(path: string): Promise<void> {
   await memory.transact({ compare: [], then: [{ do: 'delete', key: path }] });
 }
+
+test('a checkpoint after a restore into lower revisions does not name a lower revision than the backup', async () => {
+  const restored = { at: 2, backup_at: 1, ckpt: 0, id: 'A'.repeat(22), rev: 5000, v: 1 };
+  await memory.transact({ compare: [], then: [{ do: 'put', key: 'sys/restored', value: canonicalBytes(restored) }] });
+  await replica.act();
+  await replica.checkpoints.write();
+  const [head] = (await memory.range({ key: checkpointPaths.head })).entries;
+  expect(verifyCheckpoint(Buffer.from(head!.value).toString(), getVerifyingKey(key)).rev).toBe(5000);
+});

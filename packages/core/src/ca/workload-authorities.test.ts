@@ -1,6 +1,6 @@
 import { beforeEach, describe, expect, test } from '@jest/globals';
 import { generateSigningKey, verifyBundle, getVerifyingKey } from '@letterlock/crypto';
-import { decodeBase64url, encodeUtf8 } from '@letterlock/protocol';
+import { canonicalBytes, decodeBase64url, encodeUtf8 } from '@letterlock/protocol';
 import { AuditTrail, auditPath } from '../audit/audit-trail.ts';
 import { MemoryStore } from '../store/memory-store.ts';
 import { FakeBarrier } from '../store/testing/fake-barrier.ts';
@@ -65,6 +65,18 @@ const claimsOf = (authorities: WorkloadAuthorities) =>
   verifyBundle(authorities.bundle(), getVerifyingKey(instanceKey), { nowSeconds: world.clock.nowSeconds(), minSeq: 0 });
 
 describe('WorkloadAuthorities', () => {
+  test('signs a bundle that running agents accept after a restore has brought back older CAs', async () => {
+    const before = await world.open();
+    const backedUp = await world.record();
+    await before.advance({ isRequested: true });
+    await world.put(backedUp);
+    const seen = claimsOf(before).seq;
+    expect(claimsOf(await world.open()).seq).toBeLessThan(seen);
+    const value = canonicalBytes({ at: nowSeconds, backup_at: 1, ckpt: 0, id: 'A'.repeat(22), rev: 0, v: 1 });
+    await world.memory.transact({ compare: [], then: [{ do: 'put', key: 'sys/restored', value }] });
+    expect(claimsOf(await world.open()).seq).toBeGreaterThan(seen);
+  });
+
   test('creates the first CA only once when replicas start concurrently', async () => {
     const [a, b] = await Promise.all([world.open(), world.open()]);
     const c = await world.open();

@@ -6,6 +6,7 @@
 import { signBundle, type SigningKey, type VerifyingKey } from '@letterlock/crypto';
 import { encodeBase64url, ProblemError, workloadLifetimes } from '@letterlock/protocol';
 import { commitChange, buildServiceFacts, type AuditAct, type AuditedStore } from '../audit/index.ts';
+import { readRestoreRecord } from '../store/index.ts';
 import { authoritiesPath, decodeAuthorities, encodeAuthorities, type AuthorityState } from './authority-record.ts';
 import { createAuthority, extendAuthority, isValidFor, type Authority, type TrustedAuthority } from './authority.ts';
 import { issueServerCertificate, issueSvid, type IssuedCertificate, type ProvenWorkload } from './issue.ts';
@@ -40,6 +41,11 @@ const maxAttempts = 3;
 export class WorkloadAuthorities implements Disposable {
   readonly #options: WorkloadAuthoritiesOptions;
   readonly #times: RotationTimes;
+  /**
+   * The amount that is added to the sequence number in the signed trust bundle: the Unix time of the last restore, or
+   * 0. A restore can bring back older CAs, and running agents refuse a bundle whose number is lower than the last one.
+   */
+  #bundleOffset = 0;
   #loaded: LoadedAuthorities | undefined;
   /**
    * A cache of verified client certificates. A client's certificate is checked on every call, and once a second while
@@ -62,6 +68,7 @@ export class WorkloadAuthorities implements Disposable {
    */
   static async open(options: WorkloadAuthoritiesOptions): Promise<WorkloadAuthorities> {
     const authorities = new WorkloadAuthorities(options);
+    authorities.#bundleOffset = (await readRestoreRecord(options.store))?.at ?? 0;
     for (let attempt = 0; attempt < maxAttempts; attempt += 1) {
       await authorities.refresh();
       if (authorities.#loaded !== undefined) return authorities;
@@ -138,7 +145,7 @@ export class WorkloadAuthorities implements Disposable {
         exp: iat + workloadLifetimes.bundle,
         iat,
         past: state.past.map(({ der }) => encodeBase64url(der)),
-        seq: state.seq,
+        seq: state.seq + this.#bundleOffset,
       });
       this.#bundle = { seq: state.seq, signedAt: iat, jws };
     }

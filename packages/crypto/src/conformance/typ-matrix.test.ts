@@ -36,6 +36,7 @@ import {
 import { readRelease, signRelease } from '../statements/release.ts';
 import { hash43 } from '../primitives/bytes.ts';
 import { signCheckpoint, verifyCheckpoint } from '../audit/checkpoint.ts';
+import { createBackupHeader, decryptBackupKey } from '../backup/backup-file.ts';
 import { openDelivery } from '../envelopes/delivery.ts';
 import { readDeliveryPlan, signDeliveryPlan } from '../envelopes/delivery-plan.ts';
 import { readEnvelope, verifyEnvelope } from '../envelopes/envelope.ts';
@@ -121,6 +122,7 @@ const objects: Readonly<Record<Typ, string>> = {
   [typ.share]: await encryptShare({ to: enc, inst, gen: 1, x: 1, share }),
   [typ.unsealShare]: unsealShare,
   [typ.peerShare]: peerKek,
+  [typ.backupKey]: createBackupHeader({ at: 0, fingerprint: inst, inst, rev: 1, td: 'a.example' }, enc).header.key,
 };
 const typs = Object.keys(objects) as Typ[];
 
@@ -167,6 +169,7 @@ const verifiers: Readonly<Record<Typ, (compact: string) => unknown>> = {
   [typ.share]: (compact) => decryptShare(compact, encryption, { inst, gen: 1 }),
   [typ.unsealShare]: (compact) => decryptUnsealShare(compact, encryption, unsealContext),
   [typ.peerShare]: (compact) => decryptPeerKek(compact, encryption, 1),
+  [typ.backupKey]: (key) => decryptBackupKey({ key }, encryption),
 };
 
 async function accepts(wanted: Typ, compact: string): Promise<boolean> {
@@ -182,7 +185,7 @@ async function accepts(wanted: Typ, compact: string): Promise<boolean> {
 describe('the typ keeps objects apart', () => {
   test('the matrix holds every type of the registry', () => {
     expect(typs.toSorted()).toEqual(Object.values(typ).toSorted());
-    expect(new Set(Object.values(typ)).size).toBe(24);
+    expect(new Set(Object.values(typ)).size).toBe(25);
   });
 
   test.each(typs.flatMap((given) => typs.map((wanted) => ({ given, wanted }))))(

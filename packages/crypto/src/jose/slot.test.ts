@@ -255,6 +255,7 @@ describe('the typ is checked before the key is used', () => {
     [typ.share]: ['inst', 'gen', 'x'],
     [typ.unsealShare]: ['boot', 'inst', 'gen', 'purpose'],
     [typ.peerShare]: [],
+    [typ.backupKey]: [],
   };
   const sealAs = (jweTyp: JweTyp) =>
     encryptJweSync({

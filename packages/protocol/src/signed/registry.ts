@@ -21,6 +21,7 @@ export const typ = {
   boot: 'letterlock-boot+jws',
   peerShare: 'letterlock-peer+jwe',
   peer: 'letterlock-peer+jws',
+  backupKey: 'letterlock-backup+jwe',
   release: 'letterlock-release+jws',
   state: 'letterlock-state+jws',
   transcript: 'letterlock-transcript+jws',
@@ -43,6 +44,7 @@ export const jweMembers: Readonly<Record<JweTyp, readonly string[]>> = {
   [typ.share]: ['alg', 'enc', 'typ', 'kid', 'inst', 'gen', 'x'],
   [typ.unsealShare]: ['alg', 'enc', 'typ', 'kid', 'boot', 'inst', 'gen', 'purpose'],
   [typ.peerShare]: ['alg', 'enc', 'typ', 'kid'],
+  [typ.backupKey]: ['alg', 'enc', 'typ', 'kid'],
 };
 /** The exact header members of every JWS. */
 export const jwsMembers = ['alg', 'typ', 'kid'] as const;

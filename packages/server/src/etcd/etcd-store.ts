@@ -11,6 +11,7 @@ import {
   type RangeRequest,
   type RangeResponse,
   type Store,
+  type StoreSnapshot,
   type Transaction,
   type TransactionResponse,
 } from '@letterlock/core';
@@ -36,6 +37,11 @@ export interface EtcdStoreOptions {
   readonly timeoutMilliseconds?: number;
   /** The index of the member to use first. Defaults to a random member. */
   readonly firstMember?: number;
+}
+
+interface ReadOptions extends CallOptions {
+  /** The revision to read at. Defaults to the newest. */
+  readonly revision?: number;
 }
 
 const defaultTimeoutMilliseconds = 2000;
@@ -82,6 +88,26 @@ export class EtcdStore implements Store {
       const { entries, revision } = await this.transact(read, options);
       return { entries: entries.filter((entry) => entry !== undefined), hasMore: false, revision };
     }
+    return this.#readRange(request, options);
+  }
+
+  /**
+   * Returns a view of the store at its current revision. Reads from the view fail with the reason `store_compacted`
+   * once etcd has discarded that revision, which the servers allow after five minutes at the earliest.
+   */
+  async snapshot(options: CallOptions = {}): Promise<StoreSnapshot> {
+    const { revision } = await this.range({ key: 'sys/schema' }, options);
+    return {
+      revision,
+      range: async (request, callOptions) => {
+        if (!('key' in request)) return this.#readRange(request, { ...callOptions, revision });
+        const { entries } = await this.#readRange({ prefix: request.key, limit: 1 }, { ...callOptions, revision });
+        return { entries: entries.filter(({ key }) => key === request.key), hasMore: false, revision };
+      },
+    };
+  }
+
+  async #readRange(request: Exclude<RangeRequest, { key: string }>, options: ReadOptions): Promise<RangeResponse> {
     const { prefix, limit, after } = request;
     const isInside = after !== undefined && after >= prefix;
     // If `after` sorts after every key with this prefix, the result is empty. The request is still sent to etcd,
@@ -151,12 +177,15 @@ export class EtcdStore implements Store {
   async #readPage(
     window: Window,
     query: { readonly prefix: string; readonly last: string | undefined; readonly wanted: number },
-    options: CallOptions,
+    options: ReadOptions,
   ): Promise<ReadPage> {
     const { prefix, last, wanted } = query;
     for (let limit = wanted; ; limit = Math.ceil(limit / pageShrinkFactor)) {
       try {
-        const sent = encodeWindowRequest(window, prefix, this.#keyPrefix, limit);
+        const sent = {
+          ...encodeWindowRequest(window, prefix, this.#keyPrefix, limit),
+          revision: options.revision ?? 0,
+        };
         const result = await this.#call((member) => member.range(sent), options);
         const page = readRange(result, { prefix, after: last }, this.#keyPrefix, limit);
         this.#depths.learn(prefix, page.count, !window.isAfter);
