@@ -47,6 +47,7 @@ export const lanes: readonly Lane[] = [
       '19-kubectl-only',
       '05-attacks',
       '11-neighbours',
+      '29-expired-ca',
     ],
   },
   {
@@ -87,6 +88,7 @@ export const storiesOutsideCi: readonly string[] = [
   '22-released-agents',
   '22-sharing',
   '23-envelopes',
+  '29-expired-ca',
 ];
 
 /** Returns the lanes with only the chosen stories, and leaves out lanes that become empty. */
