@@ -7,7 +7,7 @@ import { chartFolder, renderChart, runHelm } from './helm.ts';
 import { renderAgentSettings, renderConfiguration, render, type KubernetesObject } from './render.ts';
 import { certificatePermissions, cleanUpPermissions, permissions, type Permission } from './permissions.ts';
 import { listValues, readValuesSchema } from './values.ts';
-import { minimalValues, valuesSets } from './values-sets.ts';
+import { minimalValues, unsealer, valuesSets } from './values-sets.ts';
 
 const [one] = minimalValues.init.certificates;
 const durable = { ...valuesSets['durable'] };
@@ -242,7 +242,7 @@ describe('the chart', () => {
     { name: 'while it is installed', hook: undefined, expected: [...permissions, ...certificatePermissions] },
     { name: 'after it is uninstalled', hook: 'post-delete', expected: cleanUpPermissions },
   ])('grants exactly the documented permissions $name', ({ hook, expected }) => {
-    const roles = render({ ...durable, restarts: { evict: true }, publisher: { enabled: true } }).filter(
+    const roles = render({ ...durable, restarts: { evict: true }, publisher: { enabled: true }, unsealer }).filter(
       ({ kind, metadata }) =>
         (kind === 'ClusterRole' || kind === 'Role') && metadata.annotations?.['helm.sh/hook'] === hook,
     );
@@ -302,7 +302,9 @@ describe('the chart', () => {
   });
 
   test('does not let the roles for users write a status', () => {
-    const forPeople = permissions.filter(({ role }) => !['letterlock-server', 'letterlock-publisher'].includes(role));
+    const forPeople = permissions.filter(
+      ({ role }) => !['letterlock-server', 'letterlock-unsealer', 'letterlock-publisher'].includes(role),
+    );
     const subresources = forPeople.flatMap(({ resources }) => resources).filter((each) => each.includes('/'));
     expect(subresources).toEqual(['pods/portforward']);
   });

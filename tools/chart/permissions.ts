@@ -90,6 +90,12 @@ export const permissions: readonly Permission[] = [
     'letterlock.dev/secretbindings/status: patch':
       'reports the published Secrets; an admission policy rejects other changes',
   }),
+  ...parsePermissions('letterlock-unsealer', 'namespace', {
+    'configmaps letterlock-unsealer: get, update':
+      'stores its holds, the last audit checkpoint and the hash of its share',
+    'pods,pods/log letterlock-server-0 letterlock-server-1 letterlock-server-2: get':
+      "verifies a server's pod, image and log before it unseals the server",
+  }),
   ...parsePermissions('letterlock-installation', 'namespace', {
     'configmaps letterlock-installation: get':
       'lets the groups in `keepers.installerGroups` read the images and agent settings that a keeper pins',
@@ -173,6 +179,8 @@ Letterlock's own namespace.
   cannot choose which requests its webhook receives.
 - \`letterlock-publisher\` exists only with \`publisher.enabled\`, and applies only in \`publisher.namespaces\` if that value
   lists any. The publisher cannot get, list, watch or patch a Secret.
+- \`letterlock-unsealer\` exists only with \`unsealer.enabled\`. The unsealer also reads the cluster's token signing keys,
+  which Kubernetes lets every ServiceAccount read by default.
 - \`letterlock-connect\` is granted to the groups in \`kubectlAccess.groups\`, so that users reach the service
   [through kubectl](../concepts/kubernetes-security.md#access-through-kubectl).
 - \`letterlock-view\`, \`letterlock-edit\` and \`letterlock-admin\` extend the built-in roles for users.

@@ -7,6 +7,13 @@ const certificate = (letter: string): string =>
 /** The minimum values that the chart requires. */
 export const minimalValues = { init: { certificates: [certificate('A'), certificate('B')] } } as const;
 
+/** The minimum values of an unsealer. */
+export const unsealer = {
+  enabled: true,
+  image: `registry.example/team/letterlock-server@sha256:${'d'.repeat(64)}`,
+  releaseKeys: [`${'R'.repeat(42)}A`],
+} as const;
+
 const durable = {
   mode: 'durable',
   init: { certificates: [certificate('A'), certificate('B'), certificate('C')], threshold: 2 },
@@ -47,6 +54,13 @@ const everything = {
   },
   restarts: { evict: true },
   publisher: { enabled: true, namespaces: ['shop', 'web'], restoreEvery: '5m' },
+  unsealer: {
+    ...unsealer,
+    minRelease: 4,
+    keySource: 'awsKms',
+    serviceAccountAnnotations: { 'eks.amazonaws.com/role-arn': 'arn:aws:iam::111122223333:role/unsealer' },
+    egress: [{ ports: [{ port: 443, protocol: 'TCP' }] }],
+  },
   networkPolicy: {
     extraIngress: [{ from: [{ podSelector: {} }] }],
     egress: [{ ports: [{ port: 443, protocol: 'TCP' }] }],

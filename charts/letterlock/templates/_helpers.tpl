@@ -9,6 +9,8 @@
 {{- define "letterlock.webhookCa" -}}letterlock-webhook-ca{{- end }}
 {{/* The name of the publisher's Deployment and ServiceAccount. */}}
 {{- define "letterlock.publisher" -}}letterlock-publisher{{- end }}
+{{/* The name of the unsealer's Deployment, ServiceAccount and ConfigMap. */}}
+{{- define "letterlock.unsealer" -}}letterlock-unsealer{{- end }}
 {{/* The interval between the publisher's writes of each Secret. "helm upgrade --reuse-values" can leave it out. */}}
 {{- define "letterlock.restoreSeconds" -}}{{ include "letterlock.seconds" (.Values.publisher.restoreEvery | default "2m") }}{{- end }}
 
@@ -172,6 +174,20 @@ publisher.namespaces: got {{ .Release.Namespace }}, need other namespaces, becau
 {{- $restore := include "letterlock.restoreSeconds" . | int64 }}
 {{- if or (lt $restore 5) (gt $restore 3600) }}
 publisher.restoreEvery: got {{ .Values.publisher.restoreEvery }}, need 5s to 1h
+{{- end }}
+{{- end }}
+{{- if (.Values.unsealer).enabled }}
+{{- if ne .Values.mode "durable" }}
+unsealer.enabled: need mode durable, because a transient service loses its data when it restarts
+{{- end }}
+{{- if not .Values.unsealer.image }}
+unsealer.image: need the full name of a server image that you trust with the unsealer's key, such as {{ include "letterlock.image" (list . .Values.image) }}
+{{- end }}
+{{- if not (or .Values.unsealer.releaseKeys .Values.unsealer.serverImages) }}
+unsealer.releaseKeys: need a release key's fingerprint, or digests in unsealer.serverImages, because the unsealer unseals only images that it knows
+{{- end }}
+{{- if and (eq (toString .Values.unsealer.keySource) "initContainer") (not .Values.unsealer.initContainers) }}
+unsealer.initContainers: need a container that writes unsealer.key into the volume "key", because unsealer.keySource is initContainer
 {{- end }}
 {{- end }}
 {{- range .Values.publicOrigins }}

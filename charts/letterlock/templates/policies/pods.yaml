@@ -1,6 +1,6 @@
 {{- if .Values.policies.enabled }}
 {{- $ns := .Release.Namespace }}
-{{- $isServer := printf "(request.namespace == '%s' && ['letterlock-server-', '%s-', '%s-'].exists(p, request.name.startsWith(p)))" $ns (include "letterlock.webhookCa" .) (include "letterlock.publisher" .) }}
+{{- $isServer := printf "(request.namespace == '%s' && ['letterlock-server-', '%s-', '%s-', '%s-'].exists(p, request.name.startsWith(p)))" $ns (include "letterlock.webhookCa" .) (include "letterlock.publisher" .) (include "letterlock.unsealer" .) }}
 {{- $exec := dict "root" . "name" "exec" "operations" (list "CONNECT") "resources" (list "pods/exec" "pods/attach")
   "validations" (list
     (dict "expression" "object.?container.orValue('') != 'letterlock-agent'"

@@ -36,7 +36,7 @@ replaces its own replicas. The second account belongs to "helm test".
 ---
 {{- $secrets := dict "root" . "name" "server-secrets" "namespace" $ns "operations" (list "CREATE" "UPDATE") "resources" (list "secrets")
   "validations" (list (dict
-    "expression" (printf "object.?type.orValue('') != 'kubernetes.io/service-account-token' || (request.userInfo.username != '%s' && !(object.metadata.?annotations['kubernetes.io/service-account.name'].orValue('') in ['%s', '%s', '%s']))" (include "letterlock.serverUser" .) $name (include "letterlock.webhookCa" .) (include "letterlock.publisher" .))
+    "expression" (printf "object.?type.orValue('') != 'kubernetes.io/service-account-token' || (request.userInfo.username != '%s' && !(object.metadata.?annotations['kubernetes.io/service-account.name'].orValue('') in ['%s', '%s', '%s', '%s']))" (include "letterlock.serverUser" .) $name (include "letterlock.webhookCa" .) (include "letterlock.publisher" .) (include "letterlock.unsealer" .))
     "message" "letterlock: token Secrets may not be created for the service's ServiceAccounts, or by the service")) }}
 {{ include "letterlock.policy" $secrets }}
 ---

@@ -17,7 +17,7 @@ left to the other two policies, so that the server can probe each policy separat
 {{- $serverToken := dict "root" . "name" "server-token" "operations" (list "CREATE") "resources" (list "serviceaccounts/token")
   "variables" (list $audiences $isKubelet)
   "validations" (list (dict
-    "expression" (printf "variables.isKubelet || !(request.namespace == '%s' && request.name in ['%s', '%s', '%s']) || (size(variables.audiences) == 1 && ['letterlock-boot:', 'letterlock-enrol:', 'letterlock-write:'].exists(p, variables.audiences[0].startsWith(p)))" $ns $name (include "letterlock.webhookCa" .) (include "letterlock.publisher" .))
+    "expression" (printf "variables.isKubelet || !(request.namespace == '%s' && request.name in ['%s', '%s', '%s', '%s']) || (size(variables.audiences) == 1 && ['letterlock-boot:', 'letterlock-enrol:', 'letterlock-write:'].exists(p, variables.audiences[0].startsWith(p)))" $ns $name (include "letterlock.webhookCa" .) (include "letterlock.publisher" .) (include "letterlock.unsealer" .))
     "message" "letterlock: only kubelets may request tokens for the service's ServiceAccounts")) }}
 {{ include "letterlock.policy" $serverToken }}
 ---
