@@ -45,7 +45,10 @@ export class TrustFolder {
     const { folder, pinned, nowSeconds } = this.#options;
     const instanceKey = importVerifyingKey(readJwk(readText(join(folder, trustConfigMap.instanceKey))));
     if (pinned !== undefined && instanceKey.thumbprint !== pinned) {
-      throw new ProblemError('bad_proof', { reason: 'instance_key_not_pinned' });
+      throw new ProblemError('bad_proof', {
+        reason: 'instance_key_not_pinned',
+        detail: `The service's fingerprint is ${instanceKey.thumbprint}, but this pod was created for ${pinned}. If admins have rotated the instance key, recreate the pod`,
+      });
     }
     const minSeq = this.#seen.get(instanceKey.thumbprint) ?? 0;
     const jws = readText(join(folder, trustConfigMap.bundle));

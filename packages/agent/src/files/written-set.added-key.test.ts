@@ -25,9 +25,19 @@ function start({ pod, delivery = {} }: Way, values: Readonly<Record<string, stri
     log: { info: () => undefined, warn: (text: string) => warnings.push(text) },
     metrics: { count: () => undefined },
   } as unknown as WrittenSetOptions);
-  const delivered = { ...secret, delivery, keys: ['password', 'tls.crt'], values: createValues(values) };
-  set.replace([delivered as unknown as DeliveredSecret], new Set());
-  return { files, warnings };
+  const origin = { envelopeId: 'first' };
+  const delivered = {
+    ...secret,
+    instance: 'old',
+    origin,
+    delivery,
+    keys: ['password', 'tls.crt'],
+    values: createValues(values),
+  };
+  const replace = (change: object) =>
+    set.replace([{ ...delivered, ...change } as unknown as DeliveredSecret], new Set());
+  replace({});
+  return { files, warnings, replace };
 }
 
 const buildPlan = (change: object): Partial<PodDelivery> => ({
@@ -77,4 +87,11 @@ describe('after a key is added to a binding', () => {
 
     expect([files.get('env'), warnings]).toEqual([dotenv.content, [expect.stringContaining('omits keys')]]);
   });
+});
+
+test('a new instance key causes a new set of files only if the envelope differs too', () => {
+  const { replace } = start(dotenv, { password: 'pw' });
+
+  expect(replace({ instance: 'new' })).toBe(false);
+  expect(replace({ instance: 'new', origin: { envelopeId: 'second' } })).toBe(true);
 });

@@ -51,8 +51,16 @@ export class WrittenSet {
    * @returns Whether the files were written.
    */
   replace(secrets: readonly DeliveredSecret[], listed: ReadonlySet<string>): boolean {
+    // Compare envelopes instead of instance keys. Otherwise, a new instance key would restart every application.
     const sources = JSON.stringify(
-      secrets.map((each) => [each.binding, each.secret, each.version, each.instance, each.wrap, each.delivery]),
+      secrets.map((each) => [
+        each.binding,
+        each.secret,
+        each.version,
+        each.origin.envelopeId,
+        each.wrap,
+        each.delivery,
+      ]),
     );
     if (sources === this.#sources) return false;
     const values = new Map(secrets.map((secret) => [formatSecretName(secret), secret.values]));

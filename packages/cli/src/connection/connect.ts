@@ -293,7 +293,7 @@ export function createPinMismatchError(origin: string, expected: string, actual:
   return new CommandError(
     'integrity',
     `Cannot trust ${origin}: its pinned fingerprint is ${expected}, not ${actual}`,
-    `a transient (in-memory) service gets a new fingerprint when it restarts: confirm the new fingerprint with its operator, then: ${suggest('trust add --replace')}`,
+    `the fingerprint changes when admins rotate the instance key, and when a transient (in-memory) service restarts: confirm the new fingerprint with its operator, then: ${suggest('trust add --replace')}`,
   );
 }
 

@@ -46,7 +46,7 @@ export async function readPublicKey(
   throw new CommandError(
     'integrity',
     `Cannot use the public key file: it is from the service ${thumbprint}, but you trust ${trust}`,
-    'use the file of that service, or find out who replaced the file',
+    'if admins have rotated the instance key, write the file again with "letterlock envelope key"; otherwise use the file of that service, or find out who replaced the file',
   );
 }
 

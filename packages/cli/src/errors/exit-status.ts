@@ -91,7 +91,7 @@ const byErrorName: Readonly<Record<string, { readonly exit: ExitName; readonly n
   TrustError: {
     exit: 'integrity',
     get next() {
-      return `a transient (in-memory) service gets a new fingerprint when it restarts: confirm the fingerprint with its operator, then: ${suggest('trust add --replace')}`;
+      return `the fingerprint changes when admins rotate the instance key, and when a transient (in-memory) service restarts: confirm the fingerprint with its operator, then: ${suggest('trust add --replace')}`;
     },
   },
   // The server's signed status names a different TLS key from the key of this connection. A proxy or an attacker

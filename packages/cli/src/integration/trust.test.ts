@@ -1,7 +1,10 @@
 import { beforeEach, describe, expect, test } from '@jest/globals';
 import { chmodSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { inspectServer } from '@letterlock/client';
 import { KnownIdentitiesFile } from '../state/known-identities.ts';
 import { KnownServersFile, type KnownServer } from '../state/known-servers.ts';
+import { openSeenHolders } from '../state/seen-file.ts';
 import { usePeople } from '../testing/people.ts';
 import { freePort } from '../testing/relay.ts';
 import { createHome, runCli, splitCommandLine } from '../testing/run-cli.ts';
@@ -124,6 +127,20 @@ describe('a changed fingerprint', () => {
     expect(status).toBe(0);
     expect(pins.find(people.service.origin)).toMatchObject({ fingerprint: people.service.fingerprint });
     expect(pins.find(people.service.origin)?.shares).toBeUndefined();
+  });
+
+  test('retains the checkpoint number and the known keepers when only the instance key was rotated', async () => {
+    const { origin, fingerprint } = people.service;
+    const { instance } = await inspectServer(origin);
+    pins.put(origin, { ...pin, instance: instance!, fingerprint: otherFingerprint, checkpoint: 7 });
+    const holders = openSeenHolders(join(people.home.state, 'known-bindings.json'));
+    holders.forService(otherFingerprint).set('shop/db', [otherFingerprint]);
+
+    const { status } = await people.run('writer', `trust add --replace --trust ${fingerprint}`);
+
+    expect(status).toBe(0);
+    expect(pins.find(origin)).toMatchObject({ fingerprint, checkpoint: 7 });
+    expect(holders.forService(fingerprint).get('shop/db')).toEqual([otherFingerprint]);
   });
 });
 

@@ -46,6 +46,14 @@ export class SeenFile<T> {
     };
   }
 
+  /** Copies a service's values to its new fingerprint. Values that are already stored there stay. */
+  copyService(from: string, to: string): void {
+    this.#file.change((all) => {
+      const values = getOwn(all, from);
+      return values === undefined ? all : { ...all, [to]: { ...values, ...getOwn(all, to) } };
+    });
+  }
+
   /** Removes the value that is stored under a name, if there is one. */
   forget(fingerprint: string, name: string): void {
     this.#file.change((all) => {

@@ -28,7 +28,8 @@ export const auditVerifyCommand = defineCommand({
     'Give the audit files of all replicas, including rotated ones, in any order. They may be compressed with ' +
     'gzip or zstd. Records after the last checkpoint are counted but cannot be verified yet. The oldest records ' +
     'may be missing if the service deleted them after their retention period; the "begins" line then shows where ' +
-    'the trail starts.',
+    'the trail starts. If admins have rotated the instance key, give the new fingerprint, which covers the earlier ' +
+    'checkpoints too.',
   arguments: { '<file...>': 'audit files, or - for standard input' },
   options: {
     '--from <n>':

@@ -14,6 +14,7 @@ import {
   resolveTrustedFingerprint,
   warnOfUnknownAddress,
 } from '../../connection/connect.ts';
+import { movePin } from '../../connection/move-pin.ts';
 import type { Context } from '../../program/context.ts';
 import { CommandError, createUsageError } from '../../errors/exit-status.ts';
 import { writeFileAtomically } from '../../files/write-file.ts';
@@ -160,6 +161,16 @@ export const trustAddCommand = defineCommand({
     const [one] = signed;
     if (one === undefined) {
       if (first === undefined) throw failure;
+      // Admins must be able to unseal a service that was sealed just after its instance key was rotated.
+      const from = options.replace ? context.knownServers.find(first.address)?.fingerprint : undefined;
+      if (from !== undefined && trust !== undefined && trust === first.fingerprint) {
+        movePin(context, { from, to: trust });
+        context.output.result({ address: first.address, fingerprint: trust }, [
+          ['fingerprint', trust],
+          ['replaces', from],
+        ]);
+        return;
+      }
       throw new CommandError(
         'sealed',
         `Cannot pin ${first.address}: the service is ${first.state}, so it cannot prove its identity`,
@@ -182,6 +193,11 @@ export const trustAddCommand = defineCommand({
     }
     const isKnown = signed.some(({ address }) => context.knownServers.find(address)?.fingerprint === fingerprint);
     if (trust === undefined && !isKnown) await acceptFirstContact(context, one, fingerprint);
+    for (const { address, instance } of signed) {
+      const before = context.knownServers.find(address);
+      if (before !== undefined && before.instance === instance)
+        movePin(context, { from: before.fingerprint, to: fingerprint });
+    }
     for (const inspection of signed) pinServer(context, inspection, fingerprint);
     pinBootIdentities(context, fingerprint, identities);
     const pinned = [...new Set(signed.map(({ address }) => address))];

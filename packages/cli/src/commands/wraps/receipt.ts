@@ -37,7 +37,7 @@ export const receiptCommand = defineCommand({
       throw new CommandError(
         'integrity',
         `Cannot accept the receipt: it is signed by ${key.thumbprint}, not by the expected ${fingerprint}`,
-        "ask the service's operator which fingerprint is correct",
+        "ask the service's operator which fingerprint is correct; for a receipt from before a rotation of the instance key, give the earlier fingerprint with --trust",
       );
     }
     const claims = translateProblem(() => verifyReceipt(receipt, key), rejectReceipt('its signature is not valid'));
