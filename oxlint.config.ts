@@ -35,6 +35,7 @@ const coreFolders: Readonly<Record<string, Layer>> = {
   'secret-envelopes': { ...decisionLayer, folders: ['store', 'audit', 'envelopes', 'secrets', 'policy', 'binding'] },
   seal: decisionLayer,
   backup: { modules: [protocol, crypto], folders: ['store', 'audit', 'seal'] },
+  releases: { ...decisionLayer, folders: ['store', 'audit', 'seal'] },
   ca: { ...decisionLayer, modules: [protocol, crypto, '@peculiar/x509', 'reflect-metadata'] },
   workloads: {
     modules: [protocol, crypto],

@@ -67,6 +67,7 @@ class RealRequests:
             "listGrants": lambda _: Request({}, {"after": {"path": "a", "who": self._identity.id}, "limit": 10}),
             "destroySecret": lambda _: Request({}, {"path": self._write_secret(), "ver": 1}),
             "grants": self._empty_request,
+            "releases": self._empty_request,
             "explain": lambda _: Request({}, {"path": PATH, "verb": "wrap", "who": self._identity.id}),
             "unsealStatus": self._empty_request,
             "init": self._init,

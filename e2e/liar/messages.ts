@@ -91,6 +91,7 @@ export const otherRoutes: Readonly<Record<Exclude<RouteName, keyof typeof delive
   grants: forAdmins,
   listGrants: forAdmins,
   explain: forAdmins,
+  releases: forAdmins,
   unsealStatus: forAdmins,
   init: forAdmins,
   unseal: forAdmins,

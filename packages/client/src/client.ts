@@ -6,6 +6,7 @@ import type {
   Evidence,
   ExplainRequest,
   ExplainResponse,
+  ReleasesResponse,
   Grant,
   OperationArguments,
   RegisterResponse,
@@ -471,6 +472,14 @@ export class LetterlockClient implements Disposable {
    */
   async grants(options: GrantsOptions = {}): Promise<readonly Grant[]> {
     return listGrants(this.#session, options.who, new Deadline(options));
+  }
+
+  /**
+   * Returns the approved release keys, the lowest accepted release number and the allowlist of server images.
+   * @throws LetterlockError 'denied' unless the identity is an admin.
+   */
+  async releases(options?: CallOptions): Promise<ReleasesResponse> {
+    return this.#send({ route: 'releases' }, options);
   }
 
   /**

@@ -6,6 +6,7 @@ export * from './audit/index.ts';
 export * from './backup/index.ts';
 export * from './identities/index.ts';
 export * from './seal/index.ts';
+export * from './releases/index.ts';
 export * from './wraps/index.ts';
 export * from './secrets/index.ts';
 export * from './secret-envelopes/index.ts';

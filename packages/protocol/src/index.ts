@@ -28,6 +28,7 @@ export * from './settings/nearest.ts';
 export * from './signed/operations.ts';
 export * from './api/origins.ts';
 export * from './api/prepare-bodies.ts';
+export * from './api/release-bodies.ts';
 export * from './api/problems.ts';
 export * from './settings/proxy.ts';
 export * from './signed/registry.ts';

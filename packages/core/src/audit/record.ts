@@ -30,6 +30,7 @@ export const auditActs = [
   'identity.read',
   'grant.list',
   'explain',
+  'release.list',
   'unseal.share',
   'unseal',
   'authority.create',

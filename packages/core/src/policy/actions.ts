@@ -44,6 +44,7 @@ export type Action =
   | { readonly act: 'identity.read' | 'identity.register'; readonly id: string }
   | { readonly act: 'grant.list' }
   | { readonly act: 'explain' }
+  | { readonly act: 'release.list' }
   | { readonly act: 'unseal.status' }
   | { readonly act: 'workload.enrol' | 'workload.renew' | 'workload.restart' | 'workload.token'; readonly id: string }
   | OperationAction;
@@ -194,6 +195,7 @@ const operationObjects: { readonly [T in keyof OperationTargets]: (action: Opera
   identity,
   grant: grantee,
   envelopeKey: () => 'ek',
+  releaseKey: ({ id }) => `sys/releases/${id}`,
   service,
 };
 
@@ -247,6 +249,7 @@ export const actions: { readonly [N in ActionName]: ActionRow<N> } = {
   'workload.restart': byCertificate,
   'grant.list': byAdmin,
   explain: byAdmin,
+  'release.list': { ...byAdmin, object: () => 'sys/releases' },
   'unseal.status': { ...byAdmin, object: service },
   ...operationRows,
 };

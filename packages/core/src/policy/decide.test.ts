@@ -152,7 +152,12 @@ describe('decide()', () => {
     });
   });
 
-  describe.each([{ act: 'grant.list' }, { act: 'explain' }, { act: 'unseal.status' }] as const)('$act', (action) => {
+  describe.each([
+    { act: 'grant.list' },
+    { act: 'explain' },
+    { act: 'release.list' },
+    { act: 'unseal.status' },
+  ] as const)('$act', (action) => {
     test('is permitted to an admin with a request proof', () => {
       expect(decideFor({ isAdmin: true }, action)).toMatchObject({ permitted: true, reason: 'admin' });
     });
@@ -182,6 +187,9 @@ describe('decide()', () => {
     { act: 'share.ack' },
     { act: 'peer_unseal.set' },
     { act: 'images.set' },
+    { act: 'release_key.approve', id: other },
+    { act: 'release_key.withdraw', id: other },
+    { act: 'min_release.raise' },
     { act: 'envelope_key.rotate' },
     { act: 'envelope_key.retire' },
   ] as const)('$act', (action) => {

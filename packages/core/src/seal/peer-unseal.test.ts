@@ -518,6 +518,7 @@ describe('an unsealed replica', () => {
         {
           attested: { instance: 'pod-b', name: 'b', start: 'container-b', image: other },
           reason: 'peer_image',
+          release: { reason: 'release_unsigned', says: 'the pod has no signed release' },
         },
       ]);
       const request = await buildRequest(b, named);

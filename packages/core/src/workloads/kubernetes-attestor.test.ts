@@ -90,6 +90,14 @@ describe('createKubernetesAttestor()', () => {
       shown: { image: serverImage, requestedImage: `sha256:${'1d'.repeat(32)}` },
     },
     {
+      name: 'the signed release in its annotation',
+      change: (pod: ServerPodObject) => ({
+        ...pod,
+        metadata: { ...pod.metadata, annotations: { 'letterlock.dev/release': 'a.b.c' } },
+      }),
+      shown: { image: serverImage, release: 'a.b.c' },
+    },
+    {
       name: 'an image that was loaded into the node',
       change: container({ ...status, imageID: serverImage }),
       shown: { image: serverImage },

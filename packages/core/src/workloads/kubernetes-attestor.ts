@@ -13,6 +13,7 @@ import {
   asItems,
   limits,
   ProblemError,
+  releaseAnnotations,
   type Fields,
 } from '@letterlock/protocol';
 import { parseImageDigest } from '../injection/index.ts';
@@ -98,8 +99,15 @@ export function createKubernetesAttestor(options: KubernetesAttestorOptions): Bo
       const { id: start, image } = peer.container;
       const requested = asItems(peer.pod.spec.containers).find(({ name }) => name === container)?.['image'];
       const requestedImage = parseImageDigest(String(requested));
-      const attested: AttestedBoot = { instance: peer.uid, name: peer.name, start, image };
-      return requestedImage === undefined ? attested : { ...attested, requestedImage };
+      const release = asFields(asFields(peer.pod.metadata)['annotations'])[releaseAnnotations.server];
+      return {
+        instance: peer.uid,
+        name: peer.name,
+        start,
+        image,
+        ...(requestedImage === undefined ? {} : { requestedImage }),
+        ...(typeof release === 'string' ? { release } : {}),
+      } satisfies AttestedBoot;
     },
   };
 }

@@ -7,6 +7,7 @@ import * as bindings from './binding-bodies.ts';
 import * as bodies from './bodies.ts';
 import { prepareVersionRequest, prepareVersionResponse } from './prepare-bodies.ts';
 import type { ProblemCode } from './problems.ts';
+import { releasesResponse } from './release-bodies.ts';
 import type { Reader } from '../encoding/shape.ts';
 
 /**
@@ -292,6 +293,14 @@ export const routes = {
     summary: 'Explain whether an identity or a workload has a permission, such as read, on a path',
     request: bodies.explainRequest,
     response: bodies.explainResponse,
+    problems: ['denied'],
+  },
+  releases: {
+    ...read,
+    path: '/v1/sys/releases',
+    summary: 'The approved release keys, the lowest accepted release number, and the allowlist of server images',
+    authentication: 'proof',
+    response: releasesResponse,
     problems: ['denied'],
   },
   unsealStatus: {

@@ -7,7 +7,13 @@ function findNames(matches: (declaration: OperationDeclaration) => boolean): rea
 }
 
 test('requires a quorum for the operations that control peer unseal', () => {
-  expect(findNames(({ signatures }) => signatures === 'quorum')).toEqual(['peer_unseal.set', 'images.set']);
+  expect(findNames(({ signatures }) => signatures === 'quorum')).toEqual([
+    'peer_unseal.set',
+    'images.set',
+    'release_key.approve',
+    'release_key.withdraw',
+    'min_release.raise',
+  ]);
 });
 
 test('holds back changes to identities, grants and the envelope key until all shares are acknowledged', () => {

@@ -11,6 +11,7 @@ import type { JcsValue } from '../encoding/jcs.ts';
 import {
   array,
   base64url,
+  boolean,
   hash,
   identifier,
   integer,
@@ -23,12 +24,14 @@ import {
 import { limits } from '../limits.ts';
 import { grantee, secretPath } from '../names.ts';
 import { grant, imageDigest, peerUnsealModes } from './claims.ts';
+import { releaseNumber } from './release.ts';
 
 /** The kinds of object that an operation can act on, each with the arguments that identify the object. */
 export interface OperationTargets {
   readonly identity: { readonly id: string };
   readonly grant: { readonly path: string; readonly who: string };
   readonly envelopeKey: unknown;
+  readonly releaseKey: { readonly id: string };
   readonly service: unknown;
 }
 
@@ -125,6 +128,27 @@ export const operationDeclarations = {
   },
   'images.set': {
     args: object({ images: array(imageDigest, limits.bootImages, 1) }),
+    signatures: 'quorum',
+    target: 'service',
+    isStoring: false,
+    invalidates: 'nothing',
+  },
+  'release_key.approve': {
+    args: object({ id: hash }),
+    signatures: 'quorum',
+    target: 'releaseKey',
+    isStoring: false,
+    invalidates: 'nothing',
+  },
+  'release_key.withdraw': {
+    args: object({ id: hash }),
+    signatures: 'quorum',
+    target: 'releaseKey',
+    isStoring: false,
+    invalidates: 'nothing',
+  },
+  'min_release.raise': {
+    args: object({ keep_images: optional(boolean), n: releaseNumber }),
     signatures: 'quorum',
     target: 'service',
     isStoring: false,

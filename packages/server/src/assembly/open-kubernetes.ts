@@ -165,13 +165,13 @@ export function openKubernetes(parts: ServerParts, api: ApiClient | undefined): 
     countPodsWithoutAgent: () => (lease.isLeading ? controller.podsWithoutAgent : undefined),
     countEnvelopes: () => (lease.isLeading ? controller.countEnvelopes() : undefined),
     probeResults: () => policyProbes?.outcomes() ?? new Map(),
-    replicaRefused({ attested: { instance: uid, name, image }, reason }) {
+    replicaRefused({ attested: { instance: uid, name, image }, reason, release }) {
       if (reason !== imageReason || name === undefined) return;
       events.record(
         { namespace, name, uid },
         {
           reason: unlistedImageReason,
-          message: `This replica stays sealed because its image ${image} is not on the allowlist. A quorum of admins must run "letterlock quorum images DIGEST --file images.signed" with all digests of the server images, which "letterlock image digests" prints. Or unseal the replica manually: "letterlock unseal"`,
+          message: `This replica stays sealed because its image ${image} is not on the allowlist, and ${release?.says}. Revert the upgrade, or set the chart value release.images to a release that an approved key signed. Or a quorum of admins can run "letterlock quorum images DIGEST --file images.signed" with all digests of the server images, which "letterlock image digests" prints. Or unseal the replica manually: "letterlock unseal"`,
         },
       );
     },

@@ -64,6 +64,13 @@ const handlers: { readonly [N in OperationActionName]: OperationHandler<N> } = {
   'envelope_key.retire': applyOnce(({ unsealed, permission, args, once }) =>
     requireEnvelopeKeys(unsealed).retire(permission, args.kids, once),
   ),
+  'release_key.approve': applyOnce(({ unsealed, permission, once }) => unsealed.releases.approveKey(permission, once)),
+  'release_key.withdraw': applyOnce(({ unsealed, permission, once }) =>
+    unsealed.releases.withdrawKey(permission, once),
+  ),
+  'min_release.raise': applyOnce(({ unsealed, permission, args, once }) =>
+    unsealed.releases.raiseMinimum(permission, args, once),
+  ),
   'share.ack': ({ services, permission, args, once }) =>
     services.installation.acknowledgeShare(permission, args.ack, once),
   'peer_unseal.set': ({ services, permission, args, once }) =>

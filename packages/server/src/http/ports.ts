@@ -16,6 +16,7 @@ import type {
   LiveBindings,
   NonceAuthority,
   OperationLedger,
+  Releases,
   SecondFactor,
   SecretEnvelopes,
   Secrets,
@@ -37,6 +38,7 @@ export interface UnsealedServices {
   readonly wraps: Wraps;
   readonly secrets: Secrets;
   readonly ledger: OperationLedger;
+  readonly releases: Releases;
   /** Looks up the public keys with which the server verifies callers' signatures. */
   readonly directory: Directory;
   /** The cached SecretBindings. This property and all properties below it are undefined outside Kubernetes. */

@@ -42,7 +42,7 @@ const retryMilliseconds = 2000;
 const unlistedRetryMilliseconds = 10_000;
 const unlisted = 'image_not_listed';
 const fix =
-  'A quorum of admins must run "letterlock quorum images DIGEST --file images.signed" and include this image\'s digest, or unseal this replica manually';
+  'Deploy a release that an approved key signed (chart value release.images). Or a quorum of admins can run "letterlock quorum images DIGEST --file images.signed" and include this image\'s digest, or unseal this replica manually';
 
 /** Starts asking the configured peers to unseal this replica. Returns undefined if there are no peers. */
 export function unsealByPeers({

@@ -15,13 +15,13 @@ import type { KubernetesPorts } from './kubernetes-ports.ts';
 import { openWorkloads, type OpenWorkloadsOptions } from './open-workloads.ts';
 import { runInitialState } from './initial-state.ts';
 import { runSweeper } from './run-sweeper.ts';
-import { createServices } from './session-services.ts';
+import { createServices, type ServicesOptions } from './session-services.ts';
 
 /**
  * The components that exist for the server's whole lifetime, and that a session uses. A session lasts only from an
  * unseal to the next seal.
  */
-export interface ServerProcess extends Omit<OpenWorkloadsOptions, 'ports'> {
+export interface ServerProcess extends Omit<OpenWorkloadsOptions, 'ports'>, Pick<ServicesOptions, 'attestSelf'> {
   readonly config: Config;
   readonly metrics: Metrics;
   readonly storage: OpenedStore;

@@ -8,9 +8,11 @@ import {
   IdentityRegistry,
   Keepers,
   OperationLedger,
+  Releases,
   SecretEnvelopes,
   Secrets,
   Wraps,
+  type AttestedBoot,
   type BindingSupport,
   type Clock,
   type Installation,
@@ -27,6 +29,8 @@ export interface ServicesOptions {
   readonly storage: Pick<OpenedStore, 'store' | 'tombstoneSeconds'>;
   readonly clock: Clock;
   readonly installation: Pick<Installation, 'admins' | 'requireAcknowledgedShares'>;
+  /** Attests this server process. Absent if no attestor is configured. */
+  readonly attestSelf?: (() => Promise<AttestedBoot>) | undefined;
 }
 
 /**
@@ -35,7 +39,7 @@ export interface ServicesOptions {
  */
 export function createServices(
   { inst, barrier, audit, instanceKey }: Unsealed,
-  { config, storage, clock, installation }: ServicesOptions,
+  { config, storage, clock, installation, attestSelf }: ServicesOptions,
   workloads?: WorkloadServices,
 ): UnsealedServices {
   const common = { store: storage.store, barrier, audit, clock };
@@ -67,6 +71,7 @@ export function createServices(
     }),
     secrets,
     ledger: new OperationLedger(common),
+    releases: new Releases({ ...common, attestSelf: async () => attestSelf?.() }),
   };
   if (workloads === undefined || keepers === undefined) return { ...services, directory: identities };
   const { bindings, bindingKeys, secondFactor, tokenWriters } = workloads;

@@ -7,7 +7,15 @@
  * @mutated
  * @module
  */
-import { bootFingerprint, importSealingKey, encryptPeerKek, signPeer, type SealingKey } from '@letterlock/crypto';
+import {
+  bootFingerprint,
+  importSealingKey,
+  encryptPeerKek,
+  signPeer,
+  verifyReleaseImage,
+  type ReleaseRefusal,
+  type SealingKey,
+} from '@letterlock/crypto';
 import { ProblemError, type PeerUnsealRequest, type PeerUnsealResponse } from '@letterlock/protocol';
 import { commitChange, buildServiceFacts, type AuditFacts } from '../../audit/index.ts';
 import type { Barrier, Entry } from '../../store/index.ts';
@@ -15,7 +23,13 @@ import type { AttestedBoot, BootAttestor } from '../state/attestation.ts';
 import type { Opened } from '../state/opened.ts';
 import type { SealStateOptions } from '../state/seal-state-options.ts';
 import { maxResponsesPerStart, hashStart, responsePauseSeconds, startRecords } from './start-records.ts';
-import { readBootImages, readPeerMode, systemPaths } from '../records/system-records.ts';
+import {
+  readBootImages,
+  readPeerMode,
+  readReleaseRules,
+  systemPaths,
+  toReleasePolicy,
+} from '../records/system-records.ts';
 import type { SealConfiguration } from '../records/seal-configuration.ts';
 import { refusal, type ReceivedFacts } from '../state/ceremony-trail.ts';
 import { createSealedError } from '../records/seal-problems.ts';
@@ -38,10 +52,28 @@ export interface UnsealPeerOptions extends Pick<SealStateOptions, 'store' | 'clo
 export interface RefusedReplica {
   readonly attested: AttestedBoot;
   readonly reason: string;
+  /** Why the replica has no accepted signed release. Set only if `reason` is {@link imageReason}. */
+  readonly release?: Pick<ReleaseRefusal, 'reason' | 'says'>;
 }
 
-/** The logged reason for refusing a replica whose image is not on the allowlist. */
+/** The reason for refusing a replica whose image is neither on the allowlist nor in an accepted signed release. */
 export const imageReason = 'peer_image';
+
+/**
+ * The refusal of a replica's image. The caller has proved that it is a replica, so the response may reveal the cause.
+ * The caller can then report why it stays sealed.
+ */
+class ImageError extends ProblemError {
+  readonly release: NonNullable<RefusedReplica['release']>;
+
+  constructor({ reason, says }: ReleaseRefusal) {
+    super('image_not_listed', {
+      reason: reason === 'release_unsigned' ? imageReason : reason,
+      detail: `The image is not on the allowlist, and ${says}`,
+    });
+    this.release = { reason, says };
+  }
+}
 
 /**
  * Verifies that the caller is a replica of this installation, and returns the key-encryption key, encrypted to the
@@ -65,7 +97,9 @@ export async function unsealPeer(
   } catch (error) {
     const refused = refusal(facts, error);
     if (refused !== undefined && refused.reason !== 'sealed') {
-      options.refused?.({ attested, reason: refused.reason });
+      const cause =
+        error instanceof ImageError ? { reason: imageReason, release: error.release } : { reason: refused.reason };
+      options.refused?.({ attested, ...cause });
       await options.opened.unsealed.audit.record(options.store, refused);
     }
     throw error;
@@ -92,16 +126,17 @@ async function sendKek(
   const of = hashStart(attested, epochRevision);
   const key = startRecords.getKey(barrier, { of });
   const imagesKey = barrier.getKey(systemPaths.bootImages);
+  const releasesKey = barrier.getKey(systemPaths.releases);
   for (let attempt = 0; attempt < attempts; attempt += 1) {
-    const keys = [epochKey, modeKey, imagesKey, key];
+    const keys = [epochKey, modeKey, imagesKey, releasesKey, key];
     const { entries } = await store.transact({ compare: [], then: keys.map((each) => ({ do: 'get', key: each })) });
-    const [epoch, mode, images, before] = entries;
+    const [epoch, mode, images, releases, before] = entries;
     if ((epoch?.modRevision ?? 0) !== epochRevision) throw createSealedError();
     if (readPeerMode(barrier, mode) !== 'attested') throw new ProblemError('denied', { reason: 'peer_unseal_off' });
     if (image !== undefined && !readBootImages(barrier, images).includes(image)) {
-      // The caller has proved that it is a replica, so the response may reveal that the caller's image is not on the
-      // allowlist. The caller can then report why it stays sealed.
-      throw new ProblemError('image_not_listed', { reason: imageReason });
+      const policy = toReleasePolicy(readReleaseRules(barrier, releases));
+      const verdict = verifyReleaseImage(attested.release, policy, 'server', image);
+      if (!verdict.isAccepted) throw new ImageError(verdict);
     }
     const at = clock.nowSeconds();
     const n = Math.min(countEarlierResponses(barrier, before, boot, at) + 1, maxResponsesPerStart);

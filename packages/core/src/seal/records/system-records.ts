@@ -3,8 +3,10 @@
  * sealed server must find them. The names reveal nothing about users' data.
  * @module
  */
+import type { ReleasePolicy } from '@letterlock/crypto';
 import {
   array,
+  hash,
   imageDigest,
   integer,
   isProblemError,
@@ -12,6 +14,7 @@ import {
   object,
   oneOf,
   peerUnsealModes,
+  releaseNumber,
   seconds,
   type PeerUnsealMode,
   type Reader,
@@ -30,6 +33,7 @@ export const systemPaths = {
   epoch: 'sys/epoch',
   peerUnseal: 'sys/peer-unseal',
   bootImages: 'sys/boot-images',
+  releases: 'sys/releases',
 } as const;
 
 /**
@@ -103,6 +107,32 @@ export function putBootImages(barrier: Barrier, images: readonly string[], at: n
 
 export function readBootImages(barrier: Barrier, entry: Entry | undefined): readonly string[] {
   return readIfIntact(barrier, systemPaths.bootImages, entry, imagesRecord)?.images ?? [];
+}
+
+/** The release keys that a quorum has approved, and the lowest accepted release number. */
+export interface ReleaseRules {
+  readonly keys: readonly { readonly at: number; readonly id: string }[];
+  readonly min: number;
+}
+
+const releasesRecord = object({
+  keys: array(object({ at: seconds, id: hash }), limits.releaseKeys),
+  min: releaseNumber,
+  v: integer(1, 1),
+});
+
+export function putReleaseRules(barrier: Barrier, { keys, min }: ReleaseRules): Operation {
+  return putRecord(barrier, systemPaths.releases, { keys: [...keys], min, v: 1 });
+}
+
+/** Decrypts the record `sys/releases`. If it is missing or unreadable, no key is approved. */
+export function readReleaseRules(barrier: Barrier, entry: Entry | undefined): ReleaseRules {
+  const { keys = [], min = 1 } = readIfIntact(barrier, systemPaths.releases, entry, releasesRecord) ?? {};
+  return { keys, min };
+}
+
+export function toReleasePolicy({ keys, min }: ReleaseRules): ReleasePolicy {
+  return { keys: keys.map(({ id }) => id), minNumber: min };
 }
 
 /**

@@ -31,12 +31,14 @@ export interface AttestedBoot {
   /** A name for display, such as the pod's name. Absent if the name would be the same as `instance`. */
   readonly name?: string;
   /**
-   * The digest (`sha256:…`) of the running image, which must be on the allowlist. Absent if the attestor cannot
-   * determine the image.
+   * The digest (`sha256:…`) of the running image, which must be on the allowlist or in a signed release. Absent if the
+   * attestor cannot determine the image.
    */
   readonly image?: string;
   /** The image digest in the pod's spec. The spec can be edited, so this digest never proves what a replica runs. */
   readonly requestedImage?: string;
+  /** The signed release in the pod's annotation. It is not verified yet, and may be any text. */
+  readonly release?: string;
 }
 
 export interface BootAttestor {

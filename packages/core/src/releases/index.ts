@@ -1,0 +1,2 @@
+/** Exports the management of release keys and of the lowest accepted release number. @module */
+export { readReleasePolicy, Releases } from './releases.ts';
