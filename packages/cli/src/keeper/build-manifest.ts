@@ -1,6 +1,7 @@
 /** Builds the Kubernetes objects that run a keeper under the Pod Security level `restricted`. @module */
 import { createHash } from 'node:crypto';
 import type { BindingPlace } from '@letterlock/client';
+import type { ReleasePolicy } from '@letterlock/crypto';
 import { formatPins, keeperRules, type InjectionPins } from '@letterlock/keeper';
 import { kubernetesGroup } from '@letterlock/protocol';
 import { stringify } from 'yaml';
@@ -36,6 +37,8 @@ export interface KeeperSpec {
   /** Whether the cluster assigns user and group ids, as OpenShift does. */
   readonly hasAssignedUser: boolean;
   readonly pins: InjectionPins;
+  /** The signed releases whose agent images the keeper trusts, in addition to `pins`. */
+  readonly releases?: ReleasePolicy | undefined;
   readonly withoutTemplate: boolean;
   readonly address: string;
   /** The fingerprint of the service. */
@@ -152,7 +155,7 @@ function buildPodTemplate(spec: KeeperSpec): object {
 }
 
 function buildContainer(spec: KeeperSpec): object {
-  const { places, keySecret, card, image, pins, withoutTemplate, address, trust, isOlderImage } = spec;
+  const { places, keySecret, card, image, pins, releases, withoutTemplate, address, trust, isOlderImage } = spec;
   const variables = {
     LETTERLOCK_ADDRESS: address,
     LETTERLOCK_KEY: card ?? `${keyFolder}/${keyFileName}`,
@@ -180,8 +183,11 @@ function buildContainer(spec: KeeperSpec): object {
       ...(withoutTemplate ? ['--without-template'] : []),
       '--binding',
       ...places.map(({ namespace, binding }) => `${namespace}/${binding}`),
-      '--agent-image',
-      ...pins.digests,
+      ...(pins.digests.length === 0 ? [] : ['--agent-image', ...pins.digests]),
+      // The equals sign is needed, because a fingerprint can begin with a hyphen.
+      ...(releases === undefined
+        ? []
+        : [`--release-key=${releases.keys.join(',')}`, `--min-release=${releases.minNumber}`]),
       ...(isOlderImage ? [] : newerFlags),
     ],
     env: Object.entries(variables).map(([name, value]) => ({ name, value })),

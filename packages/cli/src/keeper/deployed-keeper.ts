@@ -6,11 +6,12 @@
 import { parsePins, type InjectionPins } from '@letterlock/keeper';
 import { createUsageError } from '../errors/exit-status.ts';
 import { read, unlessDenied, type Kubectl } from '../kubernetes/kubectl.ts';
+import { chooseReleasePolicy } from '../releases/release-options.ts';
 import { containerName, settingsFileName, getSettingsName, type KeeperSpec } from './build-manifest.ts';
 
 type KeeperName = Pick<KeeperSpec, 'name' | 'namespace'>;
 
-export interface DeployedKeeper extends Pick<KeeperSpec, 'keySecret' | 'card'> {
+export interface DeployedKeeper extends Pick<KeeperSpec, 'keySecret' | 'card' | 'releases'> {
   /** The keeper's bindings, each as `namespace/name`. */
   readonly bindings: readonly string[];
   readonly pins: InjectionPins | undefined;
@@ -52,11 +53,17 @@ export async function readDeployedKeeper(
   const words = ['configmap', getSettingsName(name), '-n', namespace];
   const settings = await unlessDenied(read<{ readonly data?: Readonly<Record<string, string>> }>(kubectl, words));
   const pinsJson = settings?.data?.[settingsFileName];
+  const findValue = (option: string): string | undefined =>
+    args.find((word) => word.startsWith(`${option}=`))?.slice(option.length + 1);
   return {
     keySecret: volumes.find((volume) => volume.name === 'key')?.secret?.secretName,
     card: key?.startsWith('pkcs11:') === true ? key : undefined,
     bindings: args.filter((word) => /^[a-z0-9-]+\/[a-z0-9-]+$/.test(word)),
     pins: pinsJson === undefined ? undefined : parsePins(pinsJson),
+    releases: chooseReleasePolicy({
+      releaseKey: findValue('--release-key')?.split(','),
+      minRelease: findValue('--min-release'),
+    }),
   };
 }
 

@@ -4,11 +4,11 @@
  * @module
  */
 import type { BindingPlace } from '@letterlock/client';
+import type { ReleasePolicy } from '@letterlock/crypto';
 import {
   asUncheckedObject,
   pinsFromConfiguration,
   pinsFromDigests,
-  withDigests,
   withFormerSettings,
   type InjectionPins,
 } from '@letterlock/keeper';
@@ -16,10 +16,11 @@ import { isDnsLabel, parseBindingName } from '../secrets/binding-names.ts';
 import { resolveExpectedFingerprint } from '../connection/connect.ts';
 import type { Context } from '../program/context.ts';
 import { createUsageError } from '../errors/exit-status.ts';
-import { checkDigests, templateOption } from './choose-witness.ts';
+import { checkDigests, chooseDigests, releaseOptions, templateOption } from './choose-witness.ts';
 import { readInstallation, serviceNamespaceOption, type Installation } from '../kubernetes/installation.ts';
 import { clusterOptions, createKubectl } from '../kubernetes/kubectl.ts';
 import type { OptionSpecs, OptionValues } from '../program/command.ts';
+import { chooseReleasePolicy } from '../releases/release-options.ts';
 import type { KeeperSpec } from './build-manifest.ts';
 import { readDeployedKeeper, type DeployedKeeper } from './deployed-keeper.ts';
 
@@ -36,6 +37,9 @@ export const deploymentOptions = {
     'let the cluster assign the user and group ids; default: only if the chart is installed on OpenShift',
   '--agent-image <digest...>':
     'digests of the agent images to trust; default: the digests that the installed chart lists',
+  ...releaseOptions,
+  '--without-release-key':
+    'remove the release keys of the deployed keeper; by default, it keeps its keys and its lowest number',
   ...templateOption,
   ...serviceNamespaceOption,
   ...clusterOptions,
@@ -90,6 +94,12 @@ export async function resolveSpec(
   const kubectl = createKubectl(options);
   const installation = await readInstallation(kubectl, options.serviceNamespace);
   const deployed = await readDeployedKeeper(kubectl, placement);
+  const releases = chooseReleasePolicy(options, deployed?.releases);
+  if (releases !== undefined && !installation.isPublished)
+    throw createUsageError(
+      'Cannot use --release-key: the installed chart is too old for signed releases',
+      'upgrade the chart first',
+    );
   const image = options.image ?? installation.serverImage;
   if (image === undefined)
     throw createUsageError('Cannot find the image of the installed server', 'give it with --image');
@@ -100,7 +110,8 @@ export async function resolveSpec(
     pullSecrets: options.imagePullSecret ?? [],
     replicas,
     hasAssignedUser: options.assignedUser || installation.isOpenShift,
-    pins: choosePins(installation, digests, deployed?.pins),
+    pins: choosePins(installation, digests, releases, deployed?.pins),
+    releases,
     withoutTemplate: options.withoutTemplate,
     // The keeper runs inside the cluster, so it uses the in-cluster address, whichever address this command uses.
     address: `https://letterlock.${installation.namespace}.svc:8443`,
@@ -129,6 +140,7 @@ function parseReplicas(text: string): number {
 function choosePins(
   { configuration, isPublished }: Installation,
   digests: readonly string[],
+  releases: ReleasePolicy | undefined,
   former: InjectionPins | undefined,
 ): InjectionPins {
   const listed = asUncheckedObject(asUncheckedObject(asUncheckedObject(configuration)['kubernetes'])['agent'])[
@@ -137,8 +149,8 @@ function choosePins(
   const installed = isPublished
     ? pinsFromConfiguration(configuration)
     : pinsFromDigests(Array.isArray(listed) ? listed.map(String) : []);
-  const pins = withDigests(installed, digests);
-  if (pins.digests.length === 0) {
+  const pins = chooseDigests(installed, digests, releases);
+  if (pins.digests.length === 0 && releases === undefined) {
     throw createUsageError(
       'Cannot determine which agent image to trust: the installed chart lists no digest that you can read',
       'give --agent-image sha256:…, using the digest that was printed when the image was pushed',

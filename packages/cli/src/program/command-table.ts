@@ -22,6 +22,7 @@ const commandGroups: Readonly<Record<string, string>> = {
   init: 'Initialise a service, or create an admin’s key and certificate',
   share: 'Check your share of the master key (admins only)',
   image: 'Inspect container images',
+  release: 'Sign and verify releases, so that upgrades need no admins',
   quorum: 'Change settings that need a quorum of admins',
 };
 
@@ -256,6 +257,22 @@ const commandTable: CommandTable = {
       summary: 'List the digests that identify an image',
       load: async () => (await import('../commands/kubernetes/image-digests.ts')).imageDigestsCommand,
     },
+    'release sign': {
+      summary: 'Sign the list of a release’s images',
+      load: async () => (await import('../commands/releases/release-sign.ts')).releaseSignCommand,
+    },
+    'release verify': {
+      summary: 'Verify a signed release against a release key, offline',
+      load: async () => (await import('../commands/releases/release-verify.ts')).releaseVerifyCommand,
+    },
+    'release inspect': {
+      summary: 'Show the content of a signed release, offline',
+      load: async () => (await import('../commands/releases/release-verify.ts')).releaseInspectCommand,
+    },
+    'release status': {
+      summary: 'Show which releases and images the service accepts (admins only)',
+      load: async () => (await import('../commands/releases/release-status.ts')).releaseStatusCommand,
+    },
     'kubernetes status': {
       summary: 'Show the installation and its server pods',
       load: async () => (await import('../commands/kubernetes/kubernetes.ts')).kubernetesStatusCommand,
@@ -297,6 +314,14 @@ const commandTable: CommandTable = {
     'quorum images': {
       summary: 'Set which server images are allowed to be unsealed automatically',
       load: async () => (await import('../commands/admin/quorum.ts')).quorumImagesCommand,
+    },
+    'quorum release-key': {
+      summary: 'Approve or withdraw a key that signs releases',
+      load: async () => (await import('../commands/releases/quorum-releases.ts')).quorumReleaseKeyCommand,
+    },
+    'quorum min-release': {
+      summary: 'Raise the lowest accepted release number',
+      load: async () => (await import('../commands/releases/quorum-releases.ts')).quorumMinReleaseCommand,
     },
     'quorum peer-unseal': {
       summary: 'Set whether replicas unseal each other',

@@ -7,6 +7,7 @@
 import type { BindingPlace, KeyRequest } from '@letterlock/client';
 import { readBinding, type Binding } from '@letterlock/core/binding';
 import type { UnanchoredReason } from '@letterlock/core/injection';
+import type { ReleasePolicy } from '@letterlock/crypto';
 import { agentContainerName, kubernetesGroup, podBindingsLimit } from '@letterlock/protocol';
 import { KeeperError } from '../keeper-error.ts';
 import type { ReadApi } from '../read-api.ts';
@@ -65,6 +66,11 @@ export interface ClusterWitnessOptions {
    * when a pod's agent does not match the cached values.
    */
   readonly pins: () => Promise<InjectionPins>;
+  /**
+   * The signed releases whose agent images are accepted too. By default, none is. This option is separate from `pins`,
+   * because `pins` may come from the cluster and a release key must come from the keeper's operator.
+   */
+  readonly releases?: ReleasePolicy | undefined;
   /**
    * Whether to verify only the parts of a pod that Letterlock added, instead of comparing the whole pod with its
    * controller's template. Pods without a controller are then accepted too. The default is false.
@@ -153,7 +159,8 @@ export class ClusterWitness implements Witness {
     const otherBindings = parseBindings(readable.objects).filter(({ name }) => name !== binding.name);
     const [injection, pins] = await this.#checkWithPins(
       (current) =>
-        checkAgentImage(pod, current) ?? checkInjection({ pod, ...found, binding, otherBindings, pins: current }),
+        checkAgentImage(pod, current, this.#options.releases) ??
+        checkInjection({ pod, ...found, binding, otherBindings, pins: current }),
     );
     const known = [binding, ...otherBindings].map(({ name }) => name);
     const hasHiddenBindings = !readable.isComplete && readClaimedBindings(pod).some((name) => !known.includes(name));

@@ -14,6 +14,7 @@ export {
   pinsFromDigests,
   withDigests,
   withFormerSettings,
+  withoutImageDigests,
   type InjectionPins,
 } from './pins.ts';
 export type { Refusal } from './refusal.ts';

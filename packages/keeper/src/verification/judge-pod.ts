@@ -7,7 +7,8 @@
  */
 import type { Binding } from '@letterlock/core/binding';
 import { parseImageDigest, readPod, selectsPod } from '@letterlock/core/injection';
-import { agentContainerName } from '@letterlock/protocol';
+import { verifyReleaseImage, type ReleasePolicy } from '@letterlock/crypto';
+import { agentContainerName, releaseAnnotations } from '@letterlock/protocol';
 import { findAgent } from './compare-agent.ts';
 import { readDigestOfName } from './compare-container.ts';
 import { indexByName, objectAt, type UncheckedObject } from './json.ts';
@@ -29,16 +30,27 @@ export function checkPodState(pod: UncheckedObject, uid: string, binding: Bindin
 }
 
 /**
- * Refuses a pod whose agent image the keeper has not pinned. The kubelet may report the digest of the image index or of
- * one platform's image. The reported digest therefore only has to be in the pinned list, and need not equal the digest
- * in the spec.
+ * Refuses a pod whose agent image the keeper has not pinned, unless the signed release in the pod's annotation lists
+ * that image. The kubelet may report the digest of the image index or of one platform's image. The reported digest
+ * therefore only has to be in the list, and need not equal the digest in the spec.
+ * @param releases - The keeper's own release keys and lowest number. Without them, no signed release is accepted.
  */
-export function checkAgentImage(pod: UncheckedObject, pins: InjectionPins): Refusal | undefined {
+export function checkAgentImage(
+  pod: UncheckedObject,
+  pins: InjectionPins,
+  releases?: ReleasePolicy,
+): Refusal | undefined {
   const agent = findAgent(pod);
   if (agent === undefined) return { reason: 'agent_changed', says: 'the pod has no agent' };
   const running = parseImageDigest(String(readAgentStatus(pod)['imageID']));
   if (running === undefined) return refuseImage("the kubelet has not reported the digest of the agent's image yet");
-  if (!pins.digests.includes(running)) {
+  // The service writes the annotation, but cannot forge the signature of the release key.
+  const annotation = objectAt(pod, 'metadata', 'annotations')[releaseAnnotations.agent];
+  const verdict = releases && verifyReleaseImage(annotation, releases, 'agent', running);
+  const digests = verdict?.isAccepted === true ? [...pins.digests, ...verdict.release.agent] : pins.digests;
+  if (!digests.includes(running)) {
+    if (verdict?.isAccepted === false)
+      return refuseImage(`the agent runs ${running}, which this keeper has not pinned, and ${verdict.says}`);
     return refuseImage(
       `the agent runs ${running}, which is not among the image digests that this keeper accepts; CRI-O can report the digest of one platform's ` +
         'image, and "letterlock image digests" lists all digests of an image',
@@ -50,7 +62,7 @@ export function checkAgentImage(pod: UncheckedObject, pins: InjectionPins): Refu
   const isNameAccepted =
     named === undefined
       ? pins.images.length === 0 || pins.images.includes(String(agent['image']))
-      : pins.digests.includes(named) || pins.images.includes(String(agent['image']));
+      : digests.includes(named) || pins.images.includes(String(agent['image']));
   return isNameAccepted
     ? undefined
     : refuseImage("the pod's spec names an agent image that is not among the images that this keeper accepts");

@@ -101,6 +101,11 @@ export function withDigests(pins: InjectionPins, digests: readonly string[]): In
   return digests.length === 0 ? pins : { ...pins, digests };
 }
 
+/** Returns a copy of `pins` that names no digest, so that only the agents of signed releases are accepted. */
+export function withoutImageDigests(pins: InjectionPins): InjectionPins {
+  return { ...pins, digests: [], images: pins.images.filter((image) => !image.includes('@')) };
+}
+
 /**
  * Adds the injection settings in `former` to `pins`. Pods that were created before the chart's values changed then
  * still pass verification, and continue to receive new versions of secrets. The images in `former` are not added,

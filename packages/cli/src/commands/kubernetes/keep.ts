@@ -6,7 +6,7 @@ import { KeeperHealth, serveHealth } from '@letterlock/keeper';
 import { parseBindingName } from '../../secrets/binding-names.ts';
 import { connect } from '../../connection/connect.ts';
 import { createUsageError } from '../../errors/exit-status.ts';
-import { chooseWitness, templateOption } from '../../keeper/choose-witness.ts';
+import { chooseWitness, releaseOptions, templateOption } from '../../keeper/choose-witness.ts';
 import { keepBindings, formatBindingPlace } from '../../keeper/keep-bindings.ts';
 import { serviceNamespaceOption } from '../../kubernetes/installation.ts';
 import { clusterOptions } from '../../kubernetes/kubectl.ts';
@@ -26,6 +26,7 @@ export const keepCommand = defineCommand({
     '--binding <namespace/name...>': 'the SecretBindings to serve',
     '--agent-image <digest...>':
       'the trusted digests (sha256:…) of the agent’s image; default: the digests in --injection-settings or in the installed chart',
+    ...releaseOptions,
     '--injection-settings <file>':
       'file that says how the agent container must be configured, so that the keeper can check each pod’s agent; "letterlock keeper manifest" generates this file. By default, a keeper that runs outside a pod reads these settings from the installed Helm chart, with kubectl',
     ...serviceNamespaceOption,
@@ -47,6 +48,11 @@ export const keepCommand = defineCommand({
       throw createUsageError(
         'Cannot start the keeper: no binding is given',
         'name one, as in --binding shop/orders-db',
+      );
+    if (withoutCluster && (options.releaseKey ?? options.minRelease) !== undefined)
+      throw createUsageError(
+        'Cannot check releases with --without-cluster, because no pod is verified',
+        'leave out --without-cluster',
       );
     const places = [...new Set(binding)].map((name) => parseBindingName(name));
     const port = healthPort === undefined ? undefined : parsePort(healthPort);

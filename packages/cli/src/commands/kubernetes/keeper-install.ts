@@ -22,7 +22,8 @@ export const keeperInstallCommand = defineCommand({
     'need the Kubernetes role admin in the namespaces of the keeper and of the bindings. The service must be ' +
     'pinned, or you give its fingerprint with --trust.\n\n' +
     'The command never replaces a key. Run it again with the same options after the chart is upgraded, so that ' +
-    "the keeper gets the new image and trusts the new agent. With --quiet, it prints only the keeper's id.",
+    'the keeper gets the new image and trusts the new agent. A keeper with --release-key trusts the agents of ' +
+    "signed releases by itself. With --quiet, it prints only the keeper's id.",
   arguments: { '<name>': 'name of the keeper, its Deployment and its ServiceAccount' },
   options: {
     ...placementOptions,

@@ -71,6 +71,18 @@ const readPins = (manifests: readonly Manifest[]) =>
   parsePins(manifests.find(({ kind }) => kind === 'ConfigMap')!.data!['injection.json']!);
 
 describe('letterlock keeper manifest', () => {
+  test("pins a release key, and keeps it but drops the chart's digests when the lowest number is raised", async () => {
+    const key = `-${'B'.repeat(41)}E`;
+    const getArguments = (manifests: readonly Manifest[]): string =>
+      (getTemplate(manifests).spec.containers[0] as { readonly args: readonly string[] }).args.join(' ');
+    const deployed = await print(`${commonOptions} --release-key ${key}`);
+    expect(getArguments(deployed)).toContain(`--agent-image ${digest} --release-key=${key} --min-release=1 `);
+    fakeCluster({ deployed });
+    const raised = await print(`${commonOptions} --min-release 3`);
+    expect(getArguments(raised)).toContain(`${bindingOption} --release-key=${key} --min-release=3 `);
+    expect(readPins(raised).digests).toEqual([]);
+  });
+
   test('prints a keeper with pinned settings, probes and a Role in the namespace of each binding', async () => {
     const bindings = 'shop/orders-db shop/payments bank/ledger';
     const manifests = await print(`--binding ${bindings} --namespace keepers --key-secret shop-keeper`);

@@ -14,7 +14,8 @@ export const keeperManifestCommand = defineCommand({
     'Role that lets it read SecretBindings, pods, pod logs and pod templates. Use this command for GitOps or for a key ' +
     'on an HSM. Otherwise, "letterlock keeper install NAME" is simpler.\n\n' +
     'The keeper trusts the service that is pinned on this machine and the agent images that the installed chart ' +
-    'lists now, so print and apply the manifest again after the chart is upgraded.',
+    'lists now, so print and apply the manifest again after the chart is upgraded. A keeper with --release-key ' +
+    'trusts the agents of signed releases by itself.',
   options: {
     ...placementOptions,
     '--name <name>': `name of the keeper; each keeper in a namespace needs its own name; default ${defaultName}`,

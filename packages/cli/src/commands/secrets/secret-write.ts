@@ -6,7 +6,7 @@ import { resolveBindingSecret } from '../../secrets/binding-names.ts';
 import { connect } from '../../connection/connect.ts';
 import type { Context } from '../../program/context.ts';
 import { createUsageError } from '../../errors/exit-status.ts';
-import { templateOption } from '../../keeper/choose-witness.ts';
+import { releaseOptions, templateOption } from '../../keeper/choose-witness.ts';
 import { serviceNamespaceOption } from '../../kubernetes/installation.ts';
 import { clusterOptions } from '../../kubernetes/kubectl.ts';
 import { namespaceOption } from '../../kubernetes/namespace.ts';
@@ -49,6 +49,8 @@ const options = {
     'with --binding and keyHeldBy: Pod: after the write, run as a keeper until interrupted. For a one-time secret (opens: Once), wait for the first verified pod that needs the secret, and write it for that pod',
   '--agent-image <digest...>':
     'with --wait-for-pods: digests of the agent images to trust; default: the digests that the installed Helm chart lists',
+  '--release-key <fingerprint...>': `with --wait-for-pods: ${releaseOptions['--release-key <fingerprint...>']}`,
+  '--min-release <number>': `with --wait-for-pods: ${releaseOptions['--min-release <number>']}`,
   '--service-namespace <name>': `with --wait-for-pods: ${serviceNamespaceOption['--service-namespace <name>']}`,
   '--without-template': `with --wait-for-pods: ${templateOption['--without-template']}`,
   ...namespaceOption,
@@ -90,7 +92,11 @@ export const secretWriteCommand = defineCommand({
     if (flags.withoutTemplate && !flags.waitForPods)
       throw createUsageError('Cannot write: --without-template needs --wait-for-pods', 'give both options or neither');
     if (!flags.waitForPods)
-      refuseTogether(flags, ['agentImage', 'serviceNamespace'], 'a write without --wait-for-pods');
+      refuseTogether(
+        flags,
+        ['agentImage', 'releaseKey', 'minRelease', 'serviceNamespace'],
+        'a write without --wait-for-pods',
+      );
     if (binding !== undefined) {
       refuseTogether(flags, pathOnlyOptions, '--binding');
       const ver = flags.ver === undefined ? undefined : parseVersion(flags.ver);
