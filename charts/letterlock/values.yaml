@@ -247,6 +247,50 @@ publisher:
       memory: 96Mi
     limits:
       memory: 256Mi
+# The unsealer, which unseals the servers after they have all restarted. Its key plus a backup is as powerful as a
+# quorum of admins. See docs/how-to/automatic-unseal.md
+unsealer:
+  # Run the unsealer. It requires durable mode, `unsealer.image`, and `unsealer.releaseKeys` or `unsealer.serverImages`
+  enabled: false
+  # The full name of the server image that the unsealer runs, preferably with a digest. It does not follow `image`, so
+  # that an automated image update cannot give the unsealer's key to an image that nobody has approved
+  image: ""
+  # The fingerprints of the release keys. The unsealer unseals servers whose image is in a release that one of these
+  # keys has signed
+  releaseKeys: []
+  # The lowest release number that the unsealer accepts. Raise it whenever a quorum raises the service's lowest number
+  minRelease: 1
+  # The digests of further server images that the unsealer unseals. `image.digest` and `attest.images` are not added
+  serverImages: []
+  # The fingerprint of the service's instance key. Defaults to `pinnedInstanceKey`. If both are empty, the unsealer pins
+  # the fingerprint of the first unsealed server that it has verified
+  fingerprint: ""
+  # Where the unsealer's key comes from. `secret` reads `unsealer.key` from the Secret. `awsKms` reads
+  # `unsealer.kms.json` from the Secret, and has AWS KMS decrypt it. With `initContainer`, one of
+  # `unsealer.initContainers` writes `unsealer.key` into the in-memory volume `key`
+  keySource: secret
+  # The Secret with the unsealer's key. You create this Secret. It is not used if `keySource` is `initContainer`
+  secretName: letterlock-unsealer
+  # Init containers of the unsealer's pod, for example to decrypt its key with another cloud's KMS
+  initContainers: []
+  # Additional volumes of the unsealer's pod, for its init containers
+  extraVolumes: []
+  # Additional environment variables of the unsealer's container, such as settings of the AWS SDK
+  extraEnv: []
+  # Annotations of the unsealer's ServiceAccount, for example to give it a cloud identity
+  serviceAccountAnnotations: {}
+  # Additional labels of the unsealer's pod
+  podLabels: {}
+  # Egress rules for the unsealer, in addition to the servers and DNS. If the list is empty, all egress is allowed,
+  # because the chart cannot know the addresses of your API server and KMS
+  egress: []
+  # Requests and limits of the unsealer's container
+  resources:
+    requests:
+      cpu: 20m
+      memory: 128Mi
+    limits:
+      memory: 384Mi
 # NetworkPolicies for the chart's pods
 networkPolicy:
   # Install NetworkPolicies

@@ -2140,7 +2140,7 @@ spec:
   validations:
     - expression: object.?container.orValue('') != 'letterlock-agent'
       message: 'letterlock: exec and attach are not allowed in the agent''s container, because it holds the pod''s key'
-    - expression: '!(request.namespace == ''letterlock-system'' && [''letterlock-server-'', ''letterlock-webhook-ca-'', ''letterlock-publisher-''].exists(p, request.name.startsWith(p)))'
+    - expression: '!(request.namespace == ''letterlock-system'' && [''letterlock-server-'', ''letterlock-webhook-ca-'', ''letterlock-publisher-'', ''letterlock-unsealer-''].exists(p, request.name.startsWith(p)))'
       message: 'letterlock: exec and attach are not allowed in a server pod; use the letterlock command and the pod''s log instead'
 ---
 # Source: letterlock/templates/policies/pods.yaml
@@ -2187,9 +2187,9 @@ spec:
       message: 'letterlock: the image and resources of a running agent cannot be changed'
     - expression: variables.annotationsBefore.all(k, !k.startsWith('letterlock.dev/') || (k in variables.annotations && variables.annotations[k] == variables.annotationsBefore[k])) && variables.annotations.all(k, !k.startsWith('letterlock.dev/') || k in variables.annotationsBefore)
       message: 'letterlock: the letterlock.dev annotations of a running pod cannot be changed'
-    - expression: ((request.namespace == 'letterlock-system' && ['letterlock-server-', 'letterlock-webhook-ca-', 'letterlock-publisher-'].exists(p, request.name.startsWith(p))) && request.userInfo.username == 'system:serviceaccount:letterlock-system:letterlock-server') || (variables.labelsBefore.all(k, !k.startsWith('letterlock.dev/') || (k in variables.labels && variables.labels[k] == variables.labelsBefore[k])) && variables.labels.all(k, !k.startsWith('letterlock.dev/') || k in variables.labelsBefore))
+    - expression: ((request.namespace == 'letterlock-system' && ['letterlock-server-', 'letterlock-webhook-ca-', 'letterlock-publisher-', 'letterlock-unsealer-'].exists(p, request.name.startsWith(p))) && request.userInfo.username == 'system:serviceaccount:letterlock-system:letterlock-server') || (variables.labelsBefore.all(k, !k.startsWith('letterlock.dev/') || (k in variables.labels && variables.labels[k] == variables.labelsBefore[k])) && variables.labels.all(k, !k.startsWith('letterlock.dev/') || k in variables.labelsBefore))
       message: 'letterlock: the letterlock.dev labels of a running pod cannot be changed'
-    - expression: '!(request.namespace == ''letterlock-system'' && [''letterlock-server-'', ''letterlock-webhook-ca-'', ''letterlock-publisher-''].exists(p, request.name.startsWith(p))) || object.spec.containers.all(n, oldObject.spec.containers.exists(o, o.name == n.name && o.image == n.image))'
+    - expression: '!(request.namespace == ''letterlock-system'' && [''letterlock-server-'', ''letterlock-webhook-ca-'', ''letterlock-publisher-'', ''letterlock-unsealer-''].exists(p, request.name.startsWith(p))) || object.spec.containers.all(n, oldObject.spec.containers.exists(o, o.name == n.name && o.image == n.image))'
       message: 'letterlock: the image of a running server cannot be changed'
 ---
 # Source: letterlock/templates/policies/pods.yaml
@@ -2230,7 +2230,7 @@ spec:
       message: 'letterlock: an ephemeral container may not read environment variables from the agent''s volumes'
     - expression: '!variables.hasAgent || variables.added.all(c, !c.?securityContext.?privileged.orValue(false) && size(c.?securityContext.?capabilities.?add.orValue([])) == 0)'
       message: 'letterlock: an ephemeral container in a pod with an agent may not be privileged or add capabilities'
-    - expression: '!(request.namespace == ''letterlock-system'' && [''letterlock-server-'', ''letterlock-webhook-ca-'', ''letterlock-publisher-''].exists(p, request.name.startsWith(p))) || size(variables.added) == 0'
+    - expression: '!(request.namespace == ''letterlock-system'' && [''letterlock-server-'', ''letterlock-webhook-ca-'', ''letterlock-publisher-'', ''letterlock-unsealer-''].exists(p, request.name.startsWith(p))) || size(variables.added) == 0'
       message: 'letterlock: a server pod may not have ephemeral containers'
 ---
 # Source: letterlock/templates/policies/pods.yaml
@@ -2460,7 +2460,7 @@ spec:
           - secrets
         scope: Namespaced
   validations:
-    - expression: object.?type.orValue('') != 'kubernetes.io/service-account-token' || (request.userInfo.username != 'system:serviceaccount:letterlock-system:letterlock-server' && !(object.metadata.?annotations['kubernetes.io/service-account.name'].orValue('') in ['letterlock-server', 'letterlock-webhook-ca', 'letterlock-publisher']))
+    - expression: object.?type.orValue('') != 'kubernetes.io/service-account-token' || (request.userInfo.username != 'system:serviceaccount:letterlock-system:letterlock-server' && !(object.metadata.?annotations['kubernetes.io/service-account.name'].orValue('') in ['letterlock-server', 'letterlock-webhook-ca', 'letterlock-publisher', 'letterlock-unsealer']))
       message: 'letterlock: token Secrets may not be created for the service''s ServiceAccounts, or by the service'
 ---
 # Source: letterlock/templates/policies/service.yaml
@@ -2602,7 +2602,7 @@ spec:
     - expression: '''system:nodes'' in request.userInfo.?groups.orValue([])'
       name: isKubelet
   validations:
-    - expression: variables.isKubelet || !(request.namespace == 'letterlock-system' && request.name in ['letterlock-server', 'letterlock-webhook-ca', 'letterlock-publisher']) || (size(variables.audiences) == 1 && ['letterlock-boot:', 'letterlock-enrol:', 'letterlock-write:'].exists(p, variables.audiences[0].startsWith(p)))
+    - expression: variables.isKubelet || !(request.namespace == 'letterlock-system' && request.name in ['letterlock-server', 'letterlock-webhook-ca', 'letterlock-publisher', 'letterlock-unsealer']) || (size(variables.audiences) == 1 && ['letterlock-boot:', 'letterlock-enrol:', 'letterlock-write:'].exists(p, variables.audiences[0].startsWith(p)))
       message: 'letterlock: only kubelets may request tokens for the service''s ServiceAccounts'
 ---
 # Source: letterlock/templates/policies/tokens.yaml
