@@ -70,6 +70,8 @@ class RealRequests:
             "releases": self._empty_request,
             "explain": lambda _: Request({}, {"path": PATH, "verb": "wrap", "who": self._identity.id}),
             "unsealStatus": self._empty_request,
+            "quorumStatus": self._empty_request,
+            "checkNextShare": lambda _: Request({}, {"ack": self._identity.id, "change": self._instance}),
             "init": self._init,
             "unseal": self._unseal,
             "operation": self._operation,

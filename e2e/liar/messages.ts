@@ -93,6 +93,8 @@ export const otherRoutes: Readonly<Record<Exclude<RouteName, keyof typeof delive
   explain: forAdmins,
   releases: forAdmins,
   unsealStatus: forAdmins,
+  quorumStatus: forAdmins,
+  checkNextShare: forAdmins,
   init: forAdmins,
   unseal: forAdmins,
   operation: forAdmins,

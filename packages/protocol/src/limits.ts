@@ -44,6 +44,7 @@ export const limits = {
   /** The maximum size of a ServiceAccount token. */
   tokenBytes: 8192,
   admins: 16,
+  unsealers: 8,
   /**
    * The maximum number of server images on the admins' allowlist. Replicas unseal only peers that run a listed image.
    */

@@ -40,6 +40,15 @@ export const auditActs = [
   /** The service signed a CA's certificate again with a longer validity period, because the CA could not issue. */
   'authority.extend',
   'peer.unseal',
+  /** A replica sent the key of a pending change of the admins to another replica. */
+  'peer.next_key',
+  'quorum.check',
+  /** The new admins took over. */
+  'quorum.commit',
+  /** The store began to refuse records that are encrypted with the key from before a change of the admins. */
+  'quorum.retire',
+  /** All other keys have been rotated after a change of the admins. */
+  'quorum.finish',
   'workload.enrol',
   'workload.renew',
   'workload.restart',

@@ -46,6 +46,8 @@ export type Action =
   | { readonly act: 'explain' }
   | { readonly act: 'release.list' }
   | { readonly act: 'unseal.status' }
+  /** The requests of share holders who need not be admins: unsealers, and the admins of a pending change. */
+  | { readonly act: 'quorum.status' | 'quorum.check' }
   | { readonly act: 'workload.enrol' | 'workload.renew' | 'workload.restart' | 'workload.token'; readonly id: string }
   | OperationAction;
 export type ActionName = Action['act'];
@@ -190,6 +192,8 @@ const byOwnKey = {
 } as const;
 const byCertificate = { ...byOwnKey, basis: 'workload', rules: [certificateMissing, keyIsAnother] } as const;
 const byAdmin = { basis: 'admin', rules: [notAnAdmin, proofMissing], object: grants, isStoring: false } as const;
+// The routes for these actions authenticate only the holders of a share, so no rule about the caller is needed.
+const byShareHolder = { basis: 'own_key', rules: [proofMissing], object: service, isStoring: false } as const;
 
 const operationObjects: { readonly [T in keyof OperationTargets]: (action: OperationTargets[T]) => string } = {
   identity,
@@ -251,6 +255,8 @@ export const actions: { readonly [N in ActionName]: ActionRow<N> } = {
   explain: byAdmin,
   'release.list': { ...byAdmin, object: () => 'sys/releases' },
   'unseal.status': { ...byAdmin, object: service },
+  'quorum.status': byShareHolder,
+  'quorum.check': byShareHolder,
   ...operationRows,
 };
 

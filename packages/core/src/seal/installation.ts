@@ -1,11 +1,14 @@
 /**
  * Provides the entry point for initialising, sealing and unsealing one server process. Imports in this folder go in one
- * direction only: this file → `shares/` and `peers/` → `state/` → `records/`.
+ * direction only: this file → `unsealers/` → `quorum/` → `shares/` and `peers/` → `state/` → `records/`.
  * @module
  */
 import { importVerifyingKey } from '@letterlock/crypto';
 import {
+  limits,
+  parseJws,
   ProblemError,
+  typ,
   type PeerUnsealMode,
   type PeerUnsealRequest,
   type PeerUnsealResponse,
@@ -28,7 +31,7 @@ import {
 } from './shares/acknowledgement-gate.ts';
 import { checkInitConfiguration, type Admin, type InitConfiguration } from './records/admin-certificate.ts';
 import { applyOperation } from './state/commit-operation.ts';
-import { giveShare, buildUnsealStatus, type CountedShare } from './shares/submit-share.ts';
+import { giveShare, buildUnsealStatus, findOwnShare, type CountedShare } from './shares/submit-share.ts';
 import { unsealPeer, type RefusedReplica } from './peers/unseal-peer.ts';
 import { initialiseByOperation } from './shares/init-operation.ts';
 import { readOwnCheckpoint, type Unsealed } from './state/opened.ts';
@@ -40,6 +43,8 @@ import { createSealedError } from './records/seal-problems.ts';
 import { SealState } from './state/seal-state.ts';
 import type { SealStateOptions } from './state/seal-state-options.ts';
 import { unsealByPeer, type CallPeer } from './peers/unseal-by-peer.ts';
+import { Quorum } from './quorum/quorum.ts';
+import { Unsealers } from './unsealers/unsealers.ts';
 import type { NonceRedeemer } from './shares/unseal-share.ts';
 
 export interface InstallationOptions<Session extends Disposable = Disposable>
@@ -59,6 +64,9 @@ export class Installation<Session extends Disposable = Disposable> {
    * restart when the service is unsealed again.
    */
   readonly audit: AuditTrail;
+  /** Changes the admins. */
+  readonly quorum: Quorum;
+  readonly unsealers: Unsealers;
   readonly #options: InstallationOptions<Session>;
   readonly #state: SealState<Session>;
   readonly #gate: AcknowledgementGate;
@@ -73,6 +81,8 @@ export class Installation<Session extends Disposable = Disposable> {
     this.#state = new SealState(options);
     this.#gate = new AcknowledgementGate(options);
     this.audit = this.#state.audit;
+    this.quorum = new Quorum(this.#state, options);
+    this.unsealers = new Unsealers(this.#state, options);
   }
 
   /**
@@ -155,7 +165,7 @@ export class Installation<Session extends Disposable = Disposable> {
    */
   unsealStatus(adminId: string): UnsealStatusResponse {
     this.eraseExpiredShares();
-    return buildUnsealStatus(this.#state, adminId, this.#options);
+    return buildUnsealStatus(this.#state, findOwnShare(this.#state, adminId), this.#options);
   }
 
   /**
@@ -170,7 +180,7 @@ export class Installation<Session extends Disposable = Disposable> {
 
   /**
    * Accepts an admin's share, and unseals the server once a quorum of admins have submitted theirs. Refusing a share
-   * does not affect the shares that were already collected.
+   * does not affect the shares that were already collected. An unsealer's share unseals the server alone.
    * @returns The signed transcript of the unseal or, if more shares are needed, the number collected so far.
    * @throws 'bad_encoding', 'bad_proof', 'bad_nonce', 'bad_envelope', 'conflict', 'internal' (see `alarm`),
    * 'unavailable'
@@ -182,6 +192,9 @@ export class Installation<Session extends Disposable = Disposable> {
     received: ReceivedFacts,
   ): Promise<TranscriptResponse | ProgressResponse> {
     const { store, clock, boot, shareCounted: counted } = this.#options;
+    const { admins } = this.#state.requireStored();
+    const { kid: signer } = parseJws(jws, typ.unseal, limits.operationBytes).header;
+    if (!admins.has(signer)) return this.unsealers.submitShare({ jws, signer }, nonces, received);
     return giveShare(this.#state, jws, { store, clock, boot, nonces, received, counted });
   }
 
@@ -218,6 +231,7 @@ export class Installation<Session extends Disposable = Disposable> {
     const { store, clock, attestor, replicaRefused: refused } = this.#options;
     if (attestor === undefined) throw new ProblemError('denied', { reason: 'peer_unseal_off' });
     if (this.#state.isSealing) throw createSealedError();
+    if (request.change !== undefined) return this.quorum.sendKeys(attestor, request, tls, received);
     const { value: configuration } = this.#state.requireStored();
     return unsealPeer({ store, clock, attestor, configuration, opened, refused }, request, tls, received);
   }

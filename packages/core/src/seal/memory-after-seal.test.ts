@@ -200,7 +200,8 @@ describe('a ceremony zeroes', () => {
     using encoded = keyring.encode();
     // These are the master key and the three shares, which are copies of it.
     expect(disposals.get(hash43(share.expose()))).toBe(4);
-    expect(disposals.get(hash43(kek.expose()))).toBe(1);
+    // These are the derived key, and the copy that a server with attestation would retain.
+    expect(disposals.get(hash43(kek.expose()))).toBe(2);
     expect(disposals.get(hash43(encoded.expose()))).toBe(1);
   });
 

@@ -23,8 +23,8 @@ describe('seal()', () => {
     expect(await world.seal(world.admin(1))).toEqual({ epoch: 1 });
     const { revision, entries } = await world.store.range({ prefix: '', limit: 100 });
     const written = entries.filter(({ modRevision }) => modRevision === revision);
-    // The entries are the epoch, the applied operation and the audit record.
-    expect(written).toHaveLength(3);
+    // The entries are the epoch, the marker for unsealers, the applied operation and the audit record.
+    expect(written).toHaveLength(4);
     await world.unseal();
     expect(await storedEpoch(world)).toBe(1);
     const who = world.admin(1).certificate.id;

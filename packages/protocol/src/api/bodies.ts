@@ -27,6 +27,7 @@ import {
   text,
   type Reader,
 } from '../encoding/shape.ts';
+import { unsealerPresence, unsealHold } from './quorum-bodies.ts';
 import { identityId, keyset, shortJws } from './signed-documents.ts';
 import { bundleCharacters } from '../kubernetes/workload.ts';
 
@@ -413,9 +414,13 @@ export type StateResponse = ReturnType<typeof stateResponse>;
 /**
  * The request body of `Peer/Unseal`, with which a sealed replica asks another replica to unseal it. `benc` is the
  * public key to encrypt the response to. `token` proves that the sealed replica owns both `benc` and the TLS client key
- * of the connection.
+ * of the connection. With `change`, an unsealed replica asks for the key of that pending change of the admins instead.
  */
-export const peerUnsealRequest = object({ benc: publicJwk, token: text(limits.attestationBytes) });
+export const peerUnsealRequest = object({
+  benc: publicJwk,
+  change: optional(identifier),
+  token: text(limits.attestationBytes),
+});
 export type PeerUnsealRequest = ReturnType<typeof peerUnsealRequest>;
 /** The response body of `Peer/Unseal`, with which one replica unseals another. `jws` is a `letterlock-peer+jws`. */
 export const peerUnsealResponse = openObject({ jws: jws(limits.peerResponseCharacters) });
@@ -431,6 +436,12 @@ export const unsealStatusResponse = openObject({
    * sealed, and in a transient (in-memory) installation.
    */
   acked: optional(adminIds),
+  admins_at: optional(withDescription('Time at which admins last unsealed the service; absent while sealed', seconds)),
+  epoch: optional(
+    withDescription('Number of times that admins have sealed the service; absent while sealed', integer()),
+  ),
+  hold: optional(unsealHold),
+  unsealers: optional(array(unsealerPresence, limits.unsealers)),
   benc: publicJwk,
   boot: withDescription(
     'Fingerprint of the two key pairs that this server process generated at startup (its boot keys)',

@@ -7,6 +7,7 @@ import * as bindings from './binding-bodies.ts';
 import * as bodies from './bodies.ts';
 import { prepareVersionRequest, prepareVersionResponse } from './prepare-bodies.ts';
 import type { ProblemCode } from './problems.ts';
+import { checkNextShareRequest, quorumStatusResponse } from './quorum-bodies.ts';
 import { releasesResponse } from './release-bodies.ts';
 import type { Reader } from '../encoding/shape.ts';
 
@@ -312,6 +313,22 @@ export const routes = {
     response: bodies.unsealStatusResponse,
     problems: ['denied', 'conflict'],
     whileSealed: true,
+  },
+  quorumStatus: {
+    ...read,
+    path: '/v1/sys/quorum',
+    summary: 'The admins and unsealers, and the pending change of the admins',
+    authentication: 'proof',
+    response: quorumStatusResponse,
+    problems: [],
+  },
+  checkNextShare: {
+    ...proven,
+    path: '/v1/sys/quorum/check',
+    summary: 'Confirm that the calling admin can decrypt their share of the pending change of the admins',
+    request: checkNextShareRequest,
+    response: quorumStatusResponse,
+    problems: ['denied', 'not_found', 'conflict'],
   },
   init: {
     ...signed,

@@ -285,6 +285,9 @@ describe('operationClaims', () => {
     'min_release.raise': { keep_images: true, n: 2 },
     'envelope_key.rotate': {},
     'envelope_key.retire': { kids: [hash] },
+    'quorum.change': { admins: [hash], certificates: [], gen: 1, k: 1, unsealers: [] },
+    'quorum.cancel': { change: 'A'.repeat(22) },
+    'unsealer.add': { certificate: 'AAAA', gen: 1 },
     'images.set': { images: [`sha256:${'0a'.repeat(32)}`] },
   };
   const names = Object.keys(examples) as (keyof typeof operations)[];

@@ -6,13 +6,16 @@ function findNames(matches: (declaration: OperationDeclaration) => boolean): rea
   return operationNames.filter((name) => matches(operationDeclarations[name]));
 }
 
-test('requires a quorum for the operations that control peer unseal', () => {
+test('requires a quorum for the operations that decide who can unseal', () => {
   expect(findNames(({ signatures }) => signatures === 'quorum')).toEqual([
     'peer_unseal.set',
     'images.set',
     'release_key.approve',
     'release_key.withdraw',
     'min_release.raise',
+    'quorum.change',
+    'quorum.cancel',
+    'unsealer.add',
   ]);
 });
 

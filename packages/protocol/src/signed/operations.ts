@@ -154,6 +154,39 @@ export const operationDeclarations = {
     isStoring: false,
     invalidates: 'nothing',
   },
+  // `gen` is the generation of the admins who sign. `admins` and `unsealers` are the complete new sets, and
+  // `certificates` holds the certificates of the added admins.
+  'quorum.change': {
+    args: object({
+      accept_single_holder: optional(boolean),
+      admins: array(hash, limits.admins, 1),
+      certificates: array(certificate, limits.admins),
+      gen: integer(1),
+      k: integer(1, limits.admins),
+      replaces: optional(identifier),
+      rotate_instance_key: optional(boolean),
+      unsealers: array(hash, limits.unsealers),
+    }),
+    signatures: 'quorum',
+    target: 'service',
+    // A quorum must be able to replace an admin who never checked their first share.
+    isStoring: false,
+    invalidates: undefined,
+  },
+  'quorum.cancel': {
+    args: object({ change: identifier }),
+    signatures: 'quorum',
+    target: 'service',
+    isStoring: false,
+    invalidates: undefined,
+  },
+  'unsealer.add': {
+    args: object({ certificate, gen: integer(1) }),
+    signatures: 'quorum',
+    target: 'service',
+    isStoring: false,
+    invalidates: undefined,
+  },
   // One admin is enough for both operations on the envelope key. Like `identity.revoke`, they give nobody access, and
   // no stored value depends on the key.
   'envelope_key.rotate': {

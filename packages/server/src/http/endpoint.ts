@@ -38,9 +38,9 @@ export type Handler = (exchange: Exchange) => SuccessResponse | Promise<SuccessR
 
 /**
  * The actions that are recorded in the audit log. Reading the unseal status is excluded, because that action must work
- * while the service is sealed, when no audit records can be written.
+ * while the service is sealed, when no audit records can be written. So is the quorum status, which unsealers poll.
  */
-type RecordedActionName = Exclude<ActionName, 'unseal.status'>;
+type RecordedActionName = Exclude<ActionName, 'unseal.status' | 'quorum.status'>;
 type ProofAuthentication = Parameters<typeof verifyProof>[2]['authentication'];
 
 export interface Endpoint<T, G, N extends RecordedActionName> {

@@ -77,6 +77,11 @@ const handlers: { readonly [N in OperationActionName]: OperationHandler<N> } = {
     services.installation.setPeerUnseal(permission, args.mode, once),
   'images.set': ({ services, permission, args, once }) =>
     services.installation.setBootImages(permission, args.images, once),
+  'quorum.change': ({ services, permission, args, once }) =>
+    services.installation.quorum.propose(permission, args, once),
+  'quorum.cancel': ({ services, permission, args, once }) =>
+    services.installation.quorum.cancel(permission, args.change, once),
+  'unsealer.add': ({ services, permission, args, once }) => services.installation.unsealers.add(permission, args, once),
   seal: ({ services, permission, once }) => services.installation.seal(permission, once),
 };
 

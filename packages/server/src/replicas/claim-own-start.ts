@@ -4,7 +4,7 @@
  * configured. The unseal does not wait for the record, because attestation may be unavailable.
  * @module
  */
-import type { Installation } from '@letterlock/core';
+import type { Installation, Unsealed } from '@letterlock/core';
 import { isProblemError } from '@letterlock/protocol';
 import type { Logger } from 'pino';
 import { repeat, type RunningTask } from '../process/background.ts';
@@ -22,7 +22,9 @@ const maxTakenResults = 15;
  * Call it after each unseal.
  */
 export function runOwnStartClaim(options: {
-  readonly installation: Pick<Installation, 'claimOwnStart'>;
+  readonly installation: Pick<Installation, 'claimOwnStart'> & {
+    readonly unsealed?: Pick<Unsealed, 'generation'> | undefined;
+  };
   readonly log: Logger;
   /** The interval between attempts to record in the store that this process is unsealed. Defaults to 1 s. */
   readonly everyMilliseconds?: number;
@@ -30,9 +32,13 @@ export function runOwnStartClaim(options: {
   const { installation, log } = options;
   let taken = 0;
   let loggedFailure: string | undefined;
+  let claimedGeneration: number | undefined;
   return repeat({
     everyMilliseconds: options.everyMilliseconds ?? everyMilliseconds,
     run: async () => {
+      // A change of the admins makes all start records obsolete, as a seal does, but the session continues.
+      const generation = installation.unsealed?.generation ?? 0;
+      if (generation === claimedGeneration) return undefined;
       const outcome = await installation.claimOwnStart();
       taken = outcome === 'taken' ? taken + 1 : 0;
       if (taken > 0 && taken < maxTakenResults) return undefined;
@@ -43,7 +49,9 @@ export function runOwnStartClaim(options: {
           "Another replica unsealed a process that claimed to be this replica. That process now has the service's key-encryption key",
         );
       else log.info("Stored this replica's start record");
-      return Infinity;
+      claimedGeneration = generation;
+      taken = 0;
+      return undefined;
     },
     onError: (error) => {
       const { code, reason } = isProblemError(error) ? error : { code: 'internal', reason: undefined };

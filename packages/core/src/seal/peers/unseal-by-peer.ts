@@ -55,7 +55,7 @@ export async function unsealByPeer(
  * Requests the key-encryption key from another replica. The caller must dispose of the returned key.
  * @throws 'bad_encoding', 'bad_proof', 'conflict', 'bad_envelope', 'unavailable', 'denied'
  */
-async function askPeerForKek(
+export async function askPeerForKek(
   ask: CallPeer,
   attestor: BootAttestor,
   boot: BootKeys,

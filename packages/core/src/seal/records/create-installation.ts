@@ -1,6 +1,6 @@
 /**
- * Creates a new installation: its master key, keyring and shares, and the records that hold them. The master key and
- * the plaintext shares are erased before the call returns.
+ * Creates a master key and its shares, and the records that hold them, for a new installation or a new set of admins.
+ * The master key and the plaintext shares are erased before the call returns.
  * @module
  */
 import {
@@ -45,12 +45,28 @@ export async function createInstallation(options: {
   readonly nowSeconds: number;
   readonly retainsKek: boolean;
 }): Promise<CreatedInstallation> {
-  const inst = randomIdentifier();
-  const gen = firstGeneration;
+  const keyring = createKeyring({
+    inst: randomIdentifier(),
+    generation: firstGeneration,
+    nowSeconds: options.nowSeconds,
+  });
+  const { kek, ...records } = await issueShares(keyring, options);
+  if (!options.retainsKek) kek[Symbol.dispose]();
+  return { keyring, kek: options.retainsKek ? kek : undefined, ...records };
+}
+
+/**
+ * Creates a master key, splits it among the admins, and encrypts the keyring with the key that is derived from it.
+ * @returns The records to store, and the key-encryption key, which the caller must dispose of.
+ */
+export async function issueShares(
+  keyring: Keyring,
+  options: { readonly trustDomain: string; readonly admins: readonly Admin[]; readonly threshold: number },
+): Promise<Pick<CreatedInstallation, 'keyringRecord' | 'configurationBytes'> & { readonly kek: SecretBytes }> {
+  const { inst, generation: gen } = keyring;
   using masterKey = SecretBytes.random(masterKeyBytes);
   using kek = deriveKey(masterKey, new Uint8Array(0), labels.kek);
   const holders = await createShareHolders(masterKey, { inst, gen, admins: options.admins, k: options.threshold });
-  const keyring = createKeyring({ inst, generation: gen, nowSeconds: options.nowSeconds });
   using plaintext = keyring.encode();
   const unsigned: Omit<SealConfiguration, 'mac'> = {
     admins: holders,
@@ -64,8 +80,7 @@ export async function createInstallation(options: {
     v: 1,
   };
   return {
-    keyring,
-    kek: options.retainsKek ? SecretBytes.copy(kek.expose()) : undefined,
+    kek: SecretBytes.copy(kek.expose()),
     keyringRecord: encryptRecord({
       term: keyringTerm,
       termKey: kek,

@@ -25,8 +25,15 @@ describe('KeyringBarrier', () => {
   test('refuses a record of a term that the keyring lacks', () => {
     const barrier = new KeyringBarrier(newKeyring());
     const record = Buffer.from(barrier.encrypt(path, content));
-    record.writeUInt32BE(2, 1);
+    record.writeUInt32BE(3, 1);
     expect(() => barrier.decrypt(path, record)).toThrow(storageIntegrity);
+  });
+
+  test('reports a record of the next term as unavailable, because a change of the admins may have added that term', () => {
+    const barrier = new KeyringBarrier(newKeyring());
+    const record = Buffer.from(barrier.encrypt(path, content));
+    record.writeUInt32BE(2, 1);
+    expect(() => barrier.decrypt(path, record)).toThrow(expect.objectContaining({ code: 'unavailable' }));
   });
 
   test('returns the same store key after it was evicted from the cache', () => {

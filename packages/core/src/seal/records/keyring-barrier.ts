@@ -4,7 +4,8 @@
  * @mutated
  * @module
  */
-import { MacKey, RecordCipher, storeKeySegment, type SecretBytes } from '@letterlock/crypto';
+import { MacKey, RecordCipher, recordTerm, storeKeySegment, type SecretBytes } from '@letterlock/crypto';
+import { ProblemError } from '@letterlock/protocol';
 import type { Barrier } from '../../store/store.ts';
 import type { Keyring } from './keyring.ts';
 import { createSealedError } from './seal-problems.ts';
@@ -16,14 +17,30 @@ import { createSealedError } from './seal-problems.ts';
 const cachedKeys = 512;
 const systemPrefix = 'sys/';
 
+/**
+ * The keys of a pending change of the admins. They exist only in the memory of the replicas, because anything that is
+ * stored before the change takes effect can be read with the old admins' shares.
+ */
+export interface NextKeys {
+  /** The id of the pending change. */
+  readonly change: string;
+  /** The value that `sys/seal` will have. It has been verified with `kek`. */
+  readonly seal: Uint8Array;
+  readonly keyring: Keyring;
+  readonly kek: SecretBytes;
+  /** The time at which this replica obtained the keys, in monotonic seconds. */
+  readonly since: number;
+}
+
 /** Encrypts records and hides their paths with a decrypted keyring. Disposing of the barrier erases the keyring. */
 export class KeyringBarrier implements Barrier, Disposable {
   #keyring: Keyring | undefined;
   #kek: SecretBytes | undefined;
+  #next: NextKeys | undefined;
   #recent = new Map<string, string>();
   #older = new Map<string, string>();
   readonly #names: MacKey;
-  readonly #records = new RecordCipher((term) => this.#keyring?.termKey(term));
+  readonly #records = new RecordCipher((term) => this.#findTermKey(term));
 
   /**
    * Creates the encryption layer (barrier) for a decrypted keyring.
@@ -50,6 +67,38 @@ export class KeyringBarrier implements Barrier, Disposable {
     return this.#keyring;
   }
 
+  /** The keys of the pending change of the admins, if this replica has them. */
+  get next(): NextKeys | undefined {
+    return this.#next;
+  }
+
+  /**
+   * Takes ownership of the keys of a pending change, and erases any that were held before. From then on, this barrier
+   * can read the records of a replica that has already switched to the new keys. A sealed barrier erases them at once.
+   */
+  holdNext(next: NextKeys | undefined): void {
+    this.#next?.keyring[Symbol.dispose]();
+    this.#next?.kek[Symbol.dispose]();
+    this.#next = next;
+    if (next !== undefined && this.#keyring === undefined) this.holdNext(undefined);
+  }
+
+  /** Gives up ownership of the keys of the pending change, without erasing them. */
+  releaseNext(): void {
+    this.#next = undefined;
+  }
+
+  /**
+   * Replaces the keys with those of the next generation, and erases the previous ones. Paths are hashed as before.
+   * @param kek - The new key-encryption key, if this replica may unseal other replicas.
+   */
+  replaceKeys(keyring: Keyring, kek: SecretBytes | undefined): void {
+    this.keyring[Symbol.dispose]();
+    this.#kek?.[Symbol.dispose]();
+    this.#keyring = keyring;
+    this.#kek = kek;
+  }
+
   getKey(path: string): string {
     if (this.#keyring === undefined) throw createSealedError();
     if (path.startsWith(systemPrefix)) return path;
@@ -62,7 +111,10 @@ export class KeyringBarrier implements Barrier, Disposable {
   }
 
   decrypt(path: string, record: Uint8Array): Uint8Array {
-    if (this.#keyring === undefined) throw createSealedError();
+    const nextTerm = this.keyring.currentTerm + 1;
+    // Another replica has committed a change of the admins that this one has not noticed yet. The record is not corrupt.
+    if (this.#next === undefined && recordTerm(record) === nextTerm)
+      throw new ProblemError('unavailable', { reason: 'key_not_received' });
     return this.#records.decrypt(path, record);
   }
 
@@ -74,8 +126,13 @@ export class KeyringBarrier implements Barrier, Disposable {
     this.#keyring = undefined;
     this.#kek?.[Symbol.dispose]();
     this.#kek = undefined;
+    this.holdNext(undefined);
     this.#recent = new Map();
     this.#older = new Map();
+  }
+
+  #findTermKey(term: number): SecretBytes | undefined {
+    return this.#keyring?.termKey(term) ?? this.#next?.keyring.termKey(term);
   }
 
   /**

@@ -69,7 +69,7 @@ export function createKeyring(options: {
   const iat = options.nowSeconds;
   return new Keyring(options.inst, options.generation, [
     { use: 'names', n: 0, iat, bytes: SecretBytes.random(keyBytes) },
-    { use: 'instance', n: 0, iat, bytes: exportPrivateKey(generateSigningKey('P-256')) },
+    createInstancePart(iat),
     { use: 'term', n: 1, iat, bytes: SecretBytes.random(keyBytes) },
   ]);
 }
@@ -149,6 +149,28 @@ export class Keyring implements Disposable {
     return this.#terms.get(term);
   }
 
+  /**
+   * Creates the keyring of the next generation. It has a new key for encrypting records, and copies of the earlier ones
+   * so that existing records stay readable.
+   * @throws 'conflict' if the keyring is full.
+   */
+  createNext(options: { readonly nowSeconds: number; readonly rotatesInstanceKey: boolean }): Keyring {
+    if (this.#parts.length >= maximumParts) {
+      throw new ProblemError('conflict', {
+        reason: 'keyring_full',
+        detail: 'Cannot change the admins again: the keyring has no room for another key; move to a new installation',
+      });
+    }
+    const iat = options.nowSeconds;
+    const parts = this.#parts.map((part): Part =>
+      part.use === 'instance' && options.rotatesInstanceKey
+        ? createInstancePart(iat)
+        : { ...part, bytes: SecretBytes.copy(part.bytes.expose()) },
+    );
+    const term: Part = { use: 'term', n: this.#currentTerm + 1, iat, bytes: SecretBytes.random(keyBytes) };
+    return new Keyring(this.inst, this.generation + 1, [...parts, term]);
+  }
+
   /** Encodes the plaintext of the keyring record. The caller must dispose of the result. */
   encode(): SecretBytes {
     const header = canonicalBytes({
@@ -166,6 +188,10 @@ export class Keyring implements Disposable {
     for (const { bytes } of this.#parts) bytes[Symbol.dispose]();
     this.#instanceKey = undefined;
   }
+}
+
+function createInstancePart(iat: number): Part {
+  return { use: 'instance', n: 0, iat, bytes: exportPrivateKey(generateSigningKey('P-256')) };
 }
 
 function requireSinglePart(parts: readonly Part[], use: PartUse): SecretBytes {

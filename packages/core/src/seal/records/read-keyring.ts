@@ -26,6 +26,8 @@ export interface OpenedKeyring {
    * revision changes before the unseal's audit record is stored.
    */
   readonly epochRevision: number;
+  /** The store entry of the seal counter. */
+  readonly epoch: Entry | undefined;
   /** The latest audit checkpoint in the store. */
   readonly checkpoint: Entry | undefined;
 }
@@ -73,6 +75,7 @@ export async function openKeyringWithKek(options: {
     kek: retainsKek ? SecretBytes.copy(kek.expose()) : undefined,
     read: [seal, keyring],
     epochRevision: epoch?.modRevision ?? 0,
+    epoch,
     checkpoint,
   };
 }

@@ -18,22 +18,28 @@ import { alreadyUnsealed, configurationChanged, conflict } from '../records/seal
 import type { SealState } from '../state/seal-state.ts';
 import type { SealStateOptions } from '../state/seal-state-options.ts';
 import { openKeyringWithShares } from '../records/read-keyring.ts';
+import { liftHold } from '../records/unsealer-records.ts';
 import { decryptSubmittedShare, receiveShare, type SubmittedShare, type NonceRedeemer } from './unseal-share.ts';
 import type { BootKeys } from '../state/boot-keys.ts';
 
 /**
- * Builds the response that gives an admin their encrypted share and the progress of the unseal.
+ * Returns an admin's encrypted share and its index.
  * @throws 'denied' if the admin holds no share.
  */
+export function findOwnShare(state: SealState, adminId: string): Pick<UnsealStatusResponse, 'share' | 'x'> {
+  const holder = state.requireStored().value.admins.find(({ id }) => id === adminId);
+  if (holder === undefined) throw new ProblemError('denied', { reason: 'init_cert' });
+  return { share: holder.share, x: getShareIndex(holder) };
+}
+
+/** Builds the response that gives an admin or an unsealer their encrypted share and the progress of the unseal. */
 export function buildUnsealStatus(
   state: SealState,
-  adminId: string,
+  { share, x }: Pick<UnsealStatusResponse, 'share' | 'x'>,
   { boot, clock }: { readonly boot: BootKeys; readonly clock: Clock },
 ): UnsealStatusResponse {
   const { admins, gen, inst, k, n } = state.requireStored().value;
   const { opened, collected } = state;
-  const holder = admins.find(({ id }) => id === adminId);
-  if (holder === undefined) throw new ProblemError('denied', { reason: 'init_cert' });
   const given = opened?.givers ?? collected.givers;
   const isShown = opened !== undefined && clock.monotonicSeconds() < opened.transcriptUntil;
   return {
@@ -46,9 +52,9 @@ export function buildUnsealStatus(
     inst,
     k,
     n,
-    share: holder.share,
+    share,
     ...(isShown ? { transcript: opened.transcript } : {}),
-    x: getShareIndex(holder),
+    x,
   };
 }
 
@@ -120,13 +126,18 @@ async function takeShare(
   }
   // If the unseal fails, the shares that were collected earlier stay in memory, so only the admin who sent this last
   // share has to submit it again.
-  return await unsealWithShares(state, stored, { store: options.store, shares, seals });
+  return await unsealWithShares(state, stored, { store: options.store, clock: options.clock, shares, seals });
 }
 
 async function unsealWithShares(
   state: SealState,
   stored: StoredConfiguration,
-  options: { readonly store: Store; readonly shares: readonly CollectedShare[]; readonly seals: number },
+  options: {
+    readonly store: Store;
+    readonly clock: Clock;
+    readonly shares: readonly CollectedShare[];
+    readonly seals: number;
+  },
 ): Promise<TranscriptResponse> {
   const { store, seals } = options;
   const shares = options.shares.map(({ share }) => share);
@@ -137,6 +148,10 @@ async function unsealWithShares(
     facts: [...facts, { ...facts.at(-1)!, act: 'unseal' }],
     givers,
     seals,
+    prepare: (barrier) => {
+      const epoch = 'epoch' in outcome ? outcome.epoch : undefined;
+      return { compare: [], then: liftHold(barrier, epoch, options.clock.nowSeconds()) };
+    },
   });
   return { transcript };
 }

@@ -18,10 +18,18 @@ export interface NonceRedeemer {
   redeem(nonce: string): boolean;
 }
 
+/** The admin or unsealer who submits a share. */
+type Sender = Pick<Admin, 'id' | 'verifyingKey'>;
+
+/** The parts of the seal configuration against which a share is checked. */
+type IssuedShares = Pick<SealConfiguration, 'inst' | 'gen' | 'scheme'> & {
+  readonly admins: readonly Pick<ShareHolder, 'id' | 'c'>[];
+};
+
 /** A share whose sender has been verified, but which has not been decrypted yet. */
 export interface SubmittedShare {
   readonly claims: UnsealClaims;
-  readonly admin: Admin;
+  readonly admin: Sender;
 }
 
 const purpose = 'unseal';
@@ -34,7 +42,7 @@ const masterKeyBytes = 32;
  */
 export function receiveShare(options: {
   readonly jws: string;
-  readonly admins: ReadonlyMap<string, Admin>;
+  readonly admins: ReadonlyMap<string, Sender>;
   readonly boot: BootKeys;
   readonly nonces: NonceRedeemer;
 }): SubmittedShare {
@@ -62,7 +70,7 @@ export function receiveShare(options: {
  */
 export async function decryptSubmittedShare(
   { claims, admin }: SubmittedShare,
-  configuration: SealConfiguration,
+  configuration: IssuedShares,
   boot: BootKeys,
 ): Promise<SecretBytes> {
   if (claims.purpose !== purpose)
@@ -87,9 +95,9 @@ export async function decryptSubmittedShare(
 
 function findShareProblem(
   share: SecretBytes,
-  holder: ShareHolder,
+  holder: Pick<ShareHolder, 'c'>,
   claims: UnsealClaims,
-  configuration: SealConfiguration,
+  configuration: IssuedShares,
 ): ProblemError | undefined {
   const isFormed = isWellFormed(share, configuration);
   const { inst, gen } = configuration;
@@ -108,7 +116,7 @@ function findShareProblem(
  * Checks a share's length and, for a Shamir share, the x coordinate in its last byte. The coordinate cannot be 0,
  * because the value at 0 is the master key itself.
  */
-function isWellFormed(share: SecretBytes, { scheme }: SealConfiguration): boolean {
+function isWellFormed(share: SecretBytes, { scheme }: IssuedShares): boolean {
   if (scheme === 'any') return share.lengthBytes === masterKeyBytes;
   return share.lengthBytes === masterKeyBytes + 1 && share.expose().at(-1) !== 0;
 }

@@ -14,6 +14,7 @@ import {
   type EncryptedStore,
 } from '../../store/index.ts';
 import { epochRecord, systemPaths } from '../records/system-records.ts';
+import { putSealedMarker } from '../records/unsealer-records.ts';
 
 /**
  * The maximum number of attempts to store an admin operation's change. An attempt can fail if another replica applies
@@ -54,7 +55,7 @@ export async function bumpEpoch(options: OperationCommit): Promise<number> {
     const { value, unchanged } = await readRecord(store, barrier, systemPaths.epoch, epochRecord);
     epoch = (value?.epoch ?? 0) + 1;
     const put = putRecord(barrier, systemPaths.epoch, { epoch, v: 1 });
-    return { compare: [unchanged], then: [put], isSettledLater: true };
+    return { compare: [unchanged], then: [put, putSealedMarker(epoch)], isSettledLater: true };
   });
   return epoch;
 }

@@ -35,6 +35,11 @@ export class KnownInstallation {
     return this.#isLoaded;
   }
 
+  /** Whether a revision of the seal counter is remembered. It is forgotten whenever the counter has changed. */
+  get hasEpoch(): boolean {
+    return this.#epochRevision !== undefined;
+  }
+
   get stored(): StoredConfiguration | undefined {
     return this.#stored;
   }
@@ -81,18 +86,15 @@ export class KnownInstallation {
     this.#stored = readExpectedConfiguration(value, this.#options);
   }
 
-  /**
-   * Sets the store revision of the seal counter (`sys/epoch`) that `hasEpochMoved` treats as unchanged. If `revision`
-   * is undefined, the next call to `hasEpochMoved` remembers the revision that it finds instead of reporting a change.
-   */
+  /** Sets the store revision of the seal counter (`sys/epoch`) that `hasEpochMoved` treats as unchanged. */
   rememberEpoch(revision: number | undefined): void {
     this.#epochRevision = revision;
   }
 
   /**
    * Returns whether admins have sealed the installation. Sealing changes the seal counter (`sys/epoch`), so this method
-   * compares the counter's store revision with the revision that this process saw earlier. If this process has seen no
-   * revision yet, the method remembers the current revision and returns false.
+   * compares the counter's store revision with the revision that this process saw earlier. A change of the admins
+   * also changes the revision.
    * @throws 'unavailable'
    */
   async hasEpochMoved(options?: CallOptions): Promise<boolean> {
@@ -101,11 +103,8 @@ export class KnownInstallation {
     // This process was sealed or unsealed while the seal counter was being read, so the value that was read is out of
     // date.
     if (this.#epochRevision !== before) return false;
-    const revision = entry?.modRevision ?? 0;
     // Do not remember the new revision of the seal counter. Once the counter has changed, this method must keep
     // returning true until the caller has sealed this server.
-    if (before !== undefined) return before !== revision;
-    this.#epochRevision = revision;
-    return false;
+    return before !== (entry?.modRevision ?? 0);
   }
 }

@@ -104,6 +104,19 @@ export function buildOpened(options: {
 }
 
 /**
+ * Builds the data of an unsealed server that has switched to the next generation of keys. The transcript is signed
+ * again, because clients check it against the current generation and instance key.
+ */
+export function buildSwitched(
+  previous: Opened,
+  options: Pick<Parameters<typeof buildOpened>[0], 'configuration' | 'barrier' | 'boot' | 'clock' | 'epochRevision'>,
+): Opened {
+  const { givers, transcriptUntil, unsealed } = previous;
+  const recorded = { revision: options.epochRevision, checkpoint: undefined };
+  return { ...buildOpened({ ...options, ...recorded, givers, audit: unsealed.audit }), transcriptUntil };
+}
+
+/**
  * Returns a function that signs the statement that a TLS key belongs to this installation. The function caches the
  * latest statement for a minute (docs/protocol.md#42-state-and-trust).
  */
@@ -205,6 +218,11 @@ export class CurrentKeys<Session extends Disposable> {
     }
     this.#opened = opened;
     this.#used = opened.barrier;
+  }
+
+  /** Replaces the data of the unsealed server, while its session and barrier continue. */
+  update(opened: Opened): void {
+    this.#opened = opened;
   }
 
   /** Erases the keys, and then stops the components that used them. */

@@ -10,11 +10,17 @@ import {
   type SealResponse,
   type ServiceState,
 } from '@letterlock/protocol';
-import { AuditTrail, commitChange, buildCallerFacts, type AuditFacts } from '../../audit/index.ts';
+import { AuditTrail, commitChange, buildCallerFacts, type AuditFacts, type Change } from '../../audit/index.ts';
 import type { Permitted } from '../../policy/permitted.ts';
-import { appliedReason, OperationLedger, type CallOptions, type OperationOnce } from '../../store/index.ts';
+import {
+  appliedReason,
+  OperationLedger,
+  type Barrier,
+  type CallOptions,
+  type OperationOnce,
+} from '../../store/index.ts';
 import { createInstallation } from '../records/create-installation.ts';
-import { KeyringBarrier } from '../records/keyring-barrier.ts';
+import { KeyringBarrier, type NextKeys } from '../records/keyring-barrier.ts';
 import type { KeyringOutcome } from '../records/read-keyring.ts';
 import type { StoredConfiguration } from '../records/seal-configuration.ts';
 import * as problems from '../records/seal-problems.ts';
@@ -24,7 +30,8 @@ import { replicaName } from './boot-keys.ts';
 import { bumpEpoch } from './commit-operation.ts';
 import { CeremonyTrail, epochFacts, rollbackFacts } from './ceremony-trail.ts';
 import { CollectedShares } from './collected-shares.ts';
-import { CurrentKeys, buildOpened, type Opened } from './opened.ts';
+import { findCommit } from './find-commit.ts';
+import { CurrentKeys, buildOpened, buildSwitched, type Opened } from './opened.ts';
 import { KnownInstallation } from './known-installation.ts';
 import { prepareFirstRecords, type SealStateOptions } from './seal-state-options.ts';
 
@@ -50,6 +57,7 @@ export class SealState<Session extends Disposable = Disposable> {
   #isSealing = false;
   #alarm: string | undefined;
   #isRolledBack = false;
+  #deliberateSeal: { readonly epoch?: number } | undefined;
 
   constructor(options: SealStateOptions<Session>) {
     const { boot, clock, store, refused } = options;
@@ -103,6 +111,15 @@ export class SealState<Session extends Disposable = Disposable> {
   /** Whether the process sealed itself after a store rollback, and admins have not unsealed it since. */
   get isRolledBack(): boolean {
     return this.#isRolledBack;
+  }
+
+  /** An admin's seal that this process knows of although the store does not show it. It is cleared by any unseal. */
+  get deliberateSeal(): { readonly epoch?: number } | undefined {
+    return this.#deliberateSeal;
+  }
+
+  noteDeliberateSeal(epoch: number | undefined): void {
+    this.#deliberateSeal = epoch === undefined ? {} : { epoch };
   }
 
   /**
@@ -208,12 +225,18 @@ export class SealState<Session extends Disposable = Disposable> {
    * Stores the audit records of an unseal and takes ownership of the decrypted keys, which takes the server from
    * `sealed` to `unsealed`.
    * @param options - `facts` holds the fields of the audit records to store, with the unseal's own record last. `seals`
-   * is the value that the `seals` property had when the unseal began.
+   * is the value that the `seals` property had when the unseal began. `prepare` can read records with the new
+   * barrier, and either refuses the unseal by throwing or returns conditions and writes for its transaction.
    * @throws 'conflict' if another seal or unseal came first, 'unavailable'
    */
   async unseal(
     outcome: KeyringOutcome,
-    options: { readonly facts: readonly AuditFacts[]; readonly givers: readonly string[]; readonly seals: number },
+    options: {
+      readonly facts: readonly AuditFacts[];
+      readonly givers: readonly string[];
+      readonly seals: number;
+      readonly prepare?: (barrier: Barrier) => Change;
+    },
   ): Promise<Opened> {
     if ('changed' in outcome) {
       this.#known.adopt(outcome.changed);
@@ -223,11 +246,15 @@ export class SealState<Session extends Disposable = Disposable> {
     const barrier = this.#keys.useWhile(keys, new KeyringBarrier(outcome.keyring, outcome.kek));
     const { read, epochRevision, checkpoint } = outcome;
     const { held } = this.trail;
+    const { compare = [], then = [] } = options.prepare?.(barrier) ?? {};
     // The transaction fails if the seal configuration, the keyring or the seal counter changed after they were read.
     const seen = [...read, { key: systemPaths.epoch, modRevision: epochRevision }];
     const { isApplied, revision } = await commitChange(this.#options.store, this.audit, [...held, ...options.facts], {
-      compare: seen.map(({ key, modRevision }) => ({ key, field: 'mod', is: '=', revision: modRevision })),
-      then: this.audit.registration,
+      compare: [
+        ...seen.map(({ key, modRevision }) => ({ key, field: 'mod', is: '=', revision: modRevision }) as const),
+        ...compare,
+      ],
+      then: [...this.audit.registration, ...then],
     });
     if (isApplied) {
       this.audit.registered();
@@ -265,6 +292,7 @@ export class SealState<Session extends Disposable = Disposable> {
       if (isProblemError(error) && error.reason === appliedReason) await this.trail.refuse(facts, error);
       else {
         this.trail.hold({ ...facts, reason: 'sealed_without_record' });
+        this.noteDeliberateSeal(undefined);
         this.#drop();
       }
       throw error;
@@ -275,7 +303,7 @@ export class SealState<Session extends Disposable = Disposable> {
 
   /**
    * Polls the store, and changes this server's state to `sealed` if another replica has initialised or sealed the
-   * installation.
+   * installation. After a change of the admins, a server that has the new keys switches to them, and any other seals.
    * @throws 'unavailable', 'internal'
    */
   async follow(options?: CallOptions): Promise<void> {
@@ -283,14 +311,25 @@ export class SealState<Session extends Disposable = Disposable> {
     // When this server handles a request to seal, it changes the seal counter (`sys/epoch`) itself. Do not mistake that
     // change for another replica's.
     if (this.#isSealing) return;
-    if (!(await this.#known.hasEpochMoved(options)) || this.#isSealing) return;
-    if (this.opened === undefined) {
-      this.eraseShares();
-      this.#known.rememberEpoch(undefined);
-    } else {
-      this.trail.hold(epochFacts);
-      this.#drop();
+    if (this.#known.hasEpoch) {
+      if (!(await this.#known.hasEpochMoved(options)) || this.#isSealing) return;
+      const { opened } = this;
+      if (opened === undefined) {
+        this.eraseShares();
+        this.#known.rememberEpoch(undefined);
+      } else {
+        const { next } = opened.barrier;
+        const revision = next && (await findCommit(this.#options.store, opened, next, options));
+        // A concurrent call has already acted on the change.
+        if (this.opened !== opened || this.#isSealing) return;
+        if (revision !== undefined && next !== undefined && opened.barrier.next === next)
+          return this.#switchKeys(opened, next, revision);
+        this.trail.hold(epochFacts);
+        this.#drop();
+      }
     }
+    // The seal counter also changes when the admins change or a backup is restored, so read the admins again.
+    await this.#known.find(() => this.opened === undefined && !this.#known.hasEpoch, options);
   }
 
   /** Seals only this process, because the store was rolled back. It returns whether the process was unsealed. */
@@ -339,8 +378,42 @@ export class SealState<Session extends Disposable = Disposable> {
     this.#known.rememberEpoch(options.epochRevision);
     this.#alarm = undefined;
     this.#isRolledBack = false;
+    this.#deliberateSeal = undefined;
     this.eraseShares();
     return opened;
+  }
+
+  /**
+   * Switches to the keys of a committed change of the admins. The session continues, unless the instance key has
+   * changed: its components have signed statements with the previous key, so they are created again.
+   */
+  #switchKeys(previous: Opened, { keyring, kek: nextKek, seal }: NextKeys, epochRevision: number): void {
+    const { boot, clock } = this.#options;
+    const isSameInstanceKey = keyring.instanceKey.thumbprint === previous.unsealed.instanceKey.thumbprint;
+    try {
+      this.#known.adopt({ value: seal });
+    } catch (error) {
+      // The configuration pins the previous instance key.
+      this.#drop();
+      this.raiseAlarm(error);
+      throw error;
+    }
+    previous.barrier.releaseNext();
+    if (!this.retainsKek) nextKek[Symbol.dispose]();
+    const kek = this.retainsKek ? nextKek : undefined;
+    if (isSameInstanceKey) {
+      const { barrier } = previous;
+      barrier.replaceKeys(keyring, kek);
+      const { value: configuration } = this.requireStored();
+      this.#keys.update(buildSwitched(previous, { configuration, barrier, boot: boot.boot, clock, epochRevision }));
+      this.#known.rememberEpoch(epochRevision);
+      return;
+    }
+    this.#drop();
+    using keys = new DisposableStack();
+    const barrier = this.#keys.useWhile(keys, new KeyringBarrier(keyring, kek));
+    this.#enter(barrier, { givers: previous.givers, revision: epochRevision, epochRevision, checkpoint: undefined });
+    keys.move();
   }
 
   #drop(): void {

@@ -1,0 +1,49 @@
+/** Describes the admins, the unsealers and a pending change to one of them. @module */
+import {
+  decodeBase64url,
+  type PendingChange,
+  type QuorumMember,
+  type QuorumStatusResponse,
+} from '@letterlock/protocol';
+import type { ChangeRecord } from '../records/quorum-records.ts';
+import { readUnverifiedUnsealers } from '../records/unsealer-records.ts';
+import { decodeNextConfiguration, type QuorumSnapshot } from './quorum-snapshot.ts';
+
+export function buildQuorumStatus(snapshot: QuorumSnapshot, callerId: string, boot: string): QuorumStatusResponse {
+  const { configuration, admins, unsealers, change, rotation, opened } = snapshot;
+  const isHeld = change !== undefined && opened.barrier.next?.change === change.id;
+  return {
+    admins: [...admins.values()].map((admin) => describeMember(admin)),
+    boot,
+    ...(change === undefined ? {} : { change: describeChange(change, callerId, isHeld) }),
+    gen: configuration.gen,
+    k: configuration.k,
+    ...(rotation === undefined ? {} : { rotating: true }),
+    unsealers: unsealers.map((unsealer) => describeMember(unsealer)),
+  };
+}
+
+export function describeMember({ id, name }: { readonly id: string; readonly name: string }): QuorumMember {
+  return name === '' ? { id } : { id, name };
+}
+
+function describeChange(change: ChangeRecord, callerId: string, held: boolean): PendingChange {
+  const { at, checked, id, signers } = change;
+  const { value: next, admins } = decodeNextConfiguration(change);
+  // The list needs no MAC here, because it comes from inside an encrypted record.
+  const unsealers = readUnverifiedUnsealers(decodeBase64url(change.unsealers), next);
+  const share = [...next.admins, ...unsealers].find((holder) => holder.id === callerId)?.share;
+  return {
+    admins: [...admins.values()].map((admin) => describeMember(admin)),
+    at,
+    checked,
+    gen: next.gen,
+    held,
+    id,
+    k: next.k,
+    ...(share === undefined ? {} : { share }),
+    signers,
+    sik: next.sik,
+    unsealers: unsealers.map((unsealer) => describeMember(unsealer)),
+  };
+}
