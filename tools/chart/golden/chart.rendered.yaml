@@ -158,9 +158,31 @@
 #+ /webhooks/pod.injector.letterlock.dev/failurePolicy: "Ignore"
 #+ /webhooks/pod.injector.letterlock.dev/namespaceSelector/matchLabels: {"team":"a"}
 #+ /webhooks/pod.injector.letterlock.dev/timeoutSeconds: 10
+--- # admissionregistration.k8s.io/v1 ValidatingAdmissionPolicy /letterlock-exec
+# transient:
+#- /spec/validations: {"expression":"!(request.namespace == 'letterlock-system' && ['letterlock-server-', 'letterlock-webhook-ca-', 'letterlock-publisher-'].exists(p, request.name.startsWith(p)))","message":"letterlock: exec and attach are not allowed in a server pod; use the letterlock command and the pod's log instead"}
+#+ /spec/validations: {"expression":"!(request.namespace == 'letterlock-system' && ['letterlock-server-', 'letterlock-webhook-ca-', 'letterlock-publisher-', 'letterlock-unsealer-'].exists(p, request.name.startsWith(p)))","message":"letterlock: exec and attach are not allowed in a server pod; use the letterlock command and the pod's log instead"}
+--- # admissionregistration.k8s.io/v1 ValidatingAdmissionPolicy /letterlock-live-edit
+# transient:
+#- /spec/validations: {"expression":"((request.namespace == 'letterlock-system' && ['letterlock-server-', 'letterlock-webhook-ca-', 'letterlock-publisher-'].exists(p, request.name.startsWith(p))) && request.userInfo.username == 'system:serviceaccount:letterlock-system:letterlock-server') || (variables.labelsBefore.all(k, !k.startsWith('letterlock.dev/') || (k in variables.labels && variables.labels[k] == variables.labelsBefore[k])) && variables.labels.all(k, !k.startsWith('letterlock.dev/') || k in variables.labelsBefore))","message":"letterlock: the letterlock.dev labels of a running pod cannot be changed"}
+#- /spec/validations: {"expression":"!(request.namespace == 'letterlock-system' && ['letterlock-server-', 'letterlock-webhook-ca-', 'letterlock-publisher-'].exists(p, request.name.startsWith(p))) || object.spec.containers.all(n, oldObject.spec.containers.exists(o, o.name == n.name && o.image == n.image))","message":"letterlock: the image of a running server cannot be changed"}
+#+ /spec/validations: {"expression":"((request.namespace == 'letterlock-system' && ['letterlock-server-', 'letterlock-webhook-ca-', 'letterlock-publisher-', 'letterlock-unsealer-'].exists(p, request.name.startsWith(p))) && request.userInfo.username == 'system:serviceaccount:letterlock-system:letterlock-server') || (variables.labelsBefore.all(k, !k.startsWith('letterlock.dev/') || (k in variables.labels && variables.labels[k] == variables.labelsBefore[k])) && variables.labels.all(k, !k.startsWith('letterlock.dev/') || k in variables.labelsBefore))","message":"letterlock: the letterlock.dev labels of a running pod cannot be changed"}
+#+ /spec/validations: {"expression":"!(request.namespace == 'letterlock-system' && ['letterlock-server-', 'letterlock-webhook-ca-', 'letterlock-publisher-', 'letterlock-unsealer-'].exists(p, request.name.startsWith(p))) || object.spec.containers.all(n, oldObject.spec.containers.exists(o, o.name == n.name && o.image == n.image))","message":"letterlock: the image of a running server cannot be changed"}
+--- # admissionregistration.k8s.io/v1 ValidatingAdmissionPolicy /letterlock-debug
+# transient:
+#- /spec/validations: {"expression":"!(request.namespace == 'letterlock-system' && ['letterlock-server-', 'letterlock-webhook-ca-', 'letterlock-publisher-'].exists(p, request.name.startsWith(p))) || size(variables.added) == 0","message":"letterlock: a server pod may not have ephemeral containers"}
+#+ /spec/validations: {"expression":"!(request.namespace == 'letterlock-system' && ['letterlock-server-', 'letterlock-webhook-ca-', 'letterlock-publisher-', 'letterlock-unsealer-'].exists(p, request.name.startsWith(p))) || size(variables.added) == 0","message":"letterlock: a server pod may not have ephemeral containers"}
 --- # admissionregistration.k8s.io/v1 ValidatingAdmissionPolicy /letterlock-shape
 # everything:
 #+ /spec/variables/agentImages/expression: "[\"registry.example/team/letterlock-agent:2\",\"registry.example/team/letterlock-agent:1\"]"
+--- # admissionregistration.k8s.io/v1 ValidatingAdmissionPolicy /letterlock-server-secrets
+# transient:
+#- /spec/validations: {"expression":"object.?type.orValue('') != 'kubernetes.io/service-account-token' || (request.userInfo.username != 'system:serviceaccount:letterlock-system:letterlock-server' && !(object.metadata.?annotations['kubernetes.io/service-account.name'].orValue('') in ['letterlock-server', 'letterlock-webhook-ca', 'letterlock-publisher']))","message":"letterlock: token Secrets may not be created for the service's ServiceAccounts, or by the service"}
+#+ /spec/validations: {"expression":"object.?type.orValue('') != 'kubernetes.io/service-account-token' || (request.userInfo.username != 'system:serviceaccount:letterlock-system:letterlock-server' && !(object.metadata.?annotations['kubernetes.io/service-account.name'].orValue('') in ['letterlock-server', 'letterlock-webhook-ca', 'letterlock-publisher', 'letterlock-unsealer']))","message":"letterlock: token Secrets may not be created for the service's ServiceAccounts, or by the service"}
+--- # admissionregistration.k8s.io/v1 ValidatingAdmissionPolicy /letterlock-server-token
+# transient:
+#- /spec/validations: {"expression":"variables.isKubelet || !(request.namespace == 'letterlock-system' && request.name in ['letterlock-server', 'letterlock-webhook-ca', 'letterlock-publisher']) || (size(variables.audiences) == 1 && ['letterlock-boot:', 'letterlock-enrol:', 'letterlock-write:'].exists(p, variables.audiences[0].startsWith(p)))","message":"letterlock: only kubelets may request tokens for the service's ServiceAccounts"}
+#+ /spec/validations: {"expression":"variables.isKubelet || !(request.namespace == 'letterlock-system' && request.name in ['letterlock-server', 'letterlock-webhook-ca', 'letterlock-publisher', 'letterlock-unsealer']) || (size(variables.audiences) == 1 && ['letterlock-boot:', 'letterlock-enrol:', 'letterlock-write:'].exists(p, variables.audiences[0].startsWith(p)))","message":"letterlock: only kubelets may request tokens for the service's ServiceAccounts"}
 --- # v1 ConfigMap letterlock-system/letterlock-admins
 # transient:
 metadata: { labels: { <<: letterlock.labels } }
@@ -476,12 +498,29 @@ spec:
   podSelector: { matchLabels: { <<: letterlock.selector, app.kubernetes.io/component: publisher } }
   policyTypes: [ Ingress ]
   ingress: [ { from: [ { namespaceSelector: {} } ], ports: [ { port: 9090, protocol: TCP } ] } ]
+--- # networking.k8s.io/v1 NetworkPolicy letterlock-system/letterlock-unsealer
+# everything:
+metadata: { labels: { <<: letterlock.labels } }
+spec:
+  podSelector: { matchLabels: { <<: letterlock.selector, app.kubernetes.io/component: unsealer } }
+  policyTypes: [ Ingress, Egress ]
+  ingress: [ { from: [ { namespaceSelector: {} } ], ports: [ { port: 9090, protocol: TCP } ] } ]
+  egress:
+    - { to: [ { podSelector: { matchLabels: { <<: letterlock.selector, app.kubernetes.io/component: server } } } ], ports: [ { port: 8443, protocol: TCP } ] }
+    - { ports: [ { port: 53, protocol: UDP }, { port: 53, protocol: TCP } ] }
+    - { ports: [ { port: 443, protocol: TCP } ] }
 --- # v1 ServiceAccount letterlock-system/letterlock-publisher
 # everything:
 { metadata: { labels: { <<: letterlock.labels } }, automountServiceAccountToken: false }
+--- # v1 ServiceAccount letterlock-system/letterlock-unsealer
+# everything:
+{ metadata: { labels: { <<: letterlock.labels }, annotations: { eks.amazonaws.com/role-arn: arn:aws:iam::111122223333:role/unsealer } }, automountServiceAccountToken: false }
 --- # v1 ConfigMap letterlock-system/extra
 # everything:
 { metadata: {} }
+--- # v1 ConfigMap letterlock-system/letterlock-unsealer
+# everything:
+{ metadata: { labels: { <<: letterlock.labels } } }
 --- # rbac.authorization.k8s.io/v1 ClusterRole /letterlock-publisher
 # everything:
 metadata: { labels: { <<: letterlock.labels } }
@@ -490,6 +529,12 @@ rules:
   - { apiGroups: [ "" ], resources: [ configmaps ], resourceNames: [ letterlock-trust ], verbs: [ get ] }
   - { apiGroups: [ letterlock.dev ], resources: [ secretbindings ], verbs: [ list, watch ] }
   - { apiGroups: [ letterlock.dev ], resources: [ secretbindings/status ], verbs: [ patch ] }
+--- # rbac.authorization.k8s.io/v1 Role letterlock-system/letterlock-unsealer
+# everything:
+metadata: { labels: { <<: letterlock.labels } }
+rules:
+  - { apiGroups: [ "" ], resources: [ configmaps ], resourceNames: [ letterlock-unsealer ], verbs: [ get, update ] }
+  - { apiGroups: [ "" ], resources: [ pods, pods/log ], resourceNames: [ letterlock-server-0, letterlock-server-1, letterlock-server-2, letterlock-server-3, letterlock-server-4 ], verbs: [ get ] }
 --- # rbac.authorization.k8s.io/v1 RoleBinding shop/letterlock-publisher
 # everything:
 metadata: { labels: { <<: letterlock.labels } }
@@ -500,10 +545,19 @@ subjects: [ { kind: ServiceAccount, name: letterlock-publisher, namespace: lette
 metadata: { labels: { <<: letterlock.labels } }
 roleRef: { apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: letterlock-publisher }
 subjects: [ { kind: ServiceAccount, name: letterlock-publisher, namespace: letterlock-system } ]
+--- # rbac.authorization.k8s.io/v1 RoleBinding letterlock-system/letterlock-unsealer
+# everything:
+metadata: { labels: { <<: letterlock.labels } }
+roleRef: { apiGroup: rbac.authorization.k8s.io, kind: Role, name: letterlock-unsealer }
+subjects: [ { kind: ServiceAccount, name: letterlock-unsealer, namespace: letterlock-system } ]
 --- # v1 Service letterlock-system/letterlock-publisher
 # everything:
 metadata: { labels: { <<: letterlock.labels, app.kubernetes.io/component: publisher } }
 spec: { clusterIP: None, publishNotReadyAddresses: true, selector: { <<: letterlock.selector, app.kubernetes.io/component: publisher }, ports: [ { name: health, port: 9090, targetPort: health } ] }
+--- # v1 Service letterlock-system/letterlock-unsealer
+# everything:
+metadata: { labels: { <<: letterlock.labels, app.kubernetes.io/component: unsealer } }
+spec: { clusterIP: None, selector: { <<: letterlock.selector, app.kubernetes.io/component: unsealer }, ports: [ { name: health, port: 9090, targetPort: health } ] }
 --- # apps/v1 Deployment letterlock-system/letterlock-publisher
 # everything:
 metadata: { labels: { <<: letterlock.labels } }
@@ -542,6 +596,53 @@ spec:
           securityContext: { allowPrivilegeEscalation: false, capabilities: { drop: [ ALL ] }, privileged: false, readOnlyRootFilesystem: true }
           volumeMounts: [ { name: token, mountPath: /var/run/secrets/letterlock.dev/publisher, readOnly: true } ]
       volumes: [ { name: token, projected: { sources: [ { serviceAccountToken: { audience: letterlock-write:prod.example, expirationSeconds: 600, path: token } } ] } } ]
+--- # apps/v1 Deployment letterlock-system/letterlock-unsealer
+# everything:
+metadata: { labels: { <<: letterlock.labels } }
+spec:
+  replicas: 1
+  strategy: { rollingUpdate: { maxSurge: 1, maxUnavailable: 0 } }
+  revisionHistoryLimit: 3
+  selector: { matchLabels: { <<: letterlock.selector, app.kubernetes.io/component: unsealer } }
+  template:
+    metadata: { labels: { <<: letterlock.selector, app.kubernetes.io/component: unsealer } }
+    spec:
+      serviceAccountName: letterlock-unsealer
+      automountServiceAccountToken: true
+      enableServiceLinks: false
+      securityContext: { fsGroup: 65532, runAsGroup: 65532, runAsNonRoot: true, runAsUser: 65532, seccompProfile: { type: RuntimeDefault } }
+      imagePullSecrets: [ { name: pull } ]
+      priorityClassName: system-cluster-critical
+      nodeSelector: { kubernetes.io/arch: amd64, kubernetes.io/os: linux }
+      tolerations: [ { key: dedicated, operator: Exists } ]
+      containers:
+        - name: unsealer
+          image: registry.example/team/letterlock-server@sha256:dddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddd
+          imagePullPolicy: IfNotPresent
+          args:
+            - unsealer
+            - run
+            - --output=json
+            - --listen=9090
+            - --state=configmap:letterlock-system/letterlock-unsealer
+            - --encrypted-key=/etc/letterlock/key/unsealer.kms.json
+            - --trust=AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA
+            - --service-namespace=letterlock-system
+            - --service-account=letterlock-server
+            - --address=https://letterlock-server-0.letterlock-server.letterlock-system.svc:8443
+            - --address=https://letterlock-server-1.letterlock-server.letterlock-system.svc:8443
+            - --address=https://letterlock-server-2.letterlock-server.letterlock-system.svc:8443
+            - --address=https://letterlock-server-3.letterlock-server.letterlock-system.svc:8443
+            - --address=https://letterlock-server-4.letterlock-server.letterlock-system.svc:8443
+            - --release-key=RRRRRRRRRRRRRRRRRRRRRRRRRRRRRRRRRRRRRRRRRRA
+            - --min-release=4
+          ports: [ { name: health, containerPort: 9090 } ]
+          startupProbe: { httpGet: { path: /livez, port: health }, periodSeconds: 2, timeoutSeconds: 3, failureThreshold: 60 }
+          livenessProbe: { httpGet: { path: /livez, port: health }, timeoutSeconds: 5, failureThreshold: 6 }
+          resources: { limits: { memory: 384Mi }, requests: { cpu: 20m, memory: 128Mi } }
+          securityContext: { allowPrivilegeEscalation: false, capabilities: { drop: [ ALL ] }, privileged: false, readOnlyRootFilesystem: true }
+          volumeMounts: [ { name: key, mountPath: /etc/letterlock/key, readOnly: true } ]
+      volumes: [ { name: key, secret: { secretName: letterlock-unsealer, defaultMode: 440 } } ]
 --- # monitoring.coreos.com/v1 PrometheusRule letterlock-system/letterlock
 # everything:
 { metadata: { labels: { <<: letterlock.labels, release: prometheus } }, spec: files/alerts.yaml }
@@ -549,6 +650,10 @@ spec:
 # everything:
 metadata: { labels: { <<: letterlock.labels, release: prometheus } }
 spec: { selector: { matchLabels: { <<: letterlock.selector, app.kubernetes.io/component: publisher } }, endpoints: [ { port: health, path: /metrics, interval: 15s } ] }
+--- # monitoring.coreos.com/v1 ServiceMonitor letterlock-system/letterlock-unsealer
+# everything:
+metadata: { labels: { <<: letterlock.labels, release: prometheus } }
+spec: { selector: { matchLabels: { <<: letterlock.selector, app.kubernetes.io/component: unsealer } }, endpoints: [ { port: health, path: /metrics, interval: 15s } ] }
 --- # admissionregistration.k8s.io/v1 ValidatingAdmissionPolicy /letterlock-publisher-secrets
 # everything:
 metadata: { labels: { <<: letterlock.labels, app.kubernetes.io/component: guard } }
