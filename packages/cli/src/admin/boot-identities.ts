@@ -39,6 +39,11 @@ export interface BootEvidence {
    */
   readonly cluster?: PinnedCluster | undefined;
   /**
+   * Whether the token must be signed by one of the cluster's pinned keys. Otherwise any key that kubectl reads from the
+   * cluster is accepted, which is safe only if kubectl is known to reach the pinned cluster.
+   */
+  readonly needsPinnedKey?: boolean;
+  /**
    * The results of verifying each server process against the pinned cluster, keyed by boot fingerprint.
    * `verifyServerProcess` fills this map.
    */
@@ -72,6 +77,8 @@ export async function verifyServerProcess(
 ): Promise<boolean> {
   const { boots, pinned, trusted, cluster } = evidence;
   if (cluster !== undefined) {
+    if (evidence.needsPinnedKey === true)
+      await attestByCluster(context, { pin: cluster.pin, kubectl: undefined }, presented);
     const attested = await attestByCluster(context, cluster, presented);
     if (boots?.includes(presented.boot) === false) return false;
     evidence.attested?.set(presented.boot, attested);

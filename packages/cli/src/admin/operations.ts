@@ -7,7 +7,9 @@ import type { RunningOperation } from '@letterlock/client';
 import { readOperation } from '@letterlock/crypto';
 import { lifetimes, limits, type OperationArguments } from '@letterlock/protocol';
 import { existsSync } from 'node:fs';
-import { connect, type Connected } from '../connection/connect.ts';
+import { connectAsAdmin } from '../connection/admin-route.ts';
+import type { Connected } from '../connection/connect.ts';
+import { clusterOptions } from '../kubernetes/kubectl.ts';
 import type { Context } from '../program/context.ts';
 import { createUsageError } from '../errors/exit-status.ts';
 import { readTextFile } from '../files/read-file.ts';
@@ -56,6 +58,7 @@ export const quorumOptions = {
   '--file <file>':
     'file that collects the signatures; the first admin creates the file and passes it to the next admin',
   '--for <duration>': 'how long the other admins have to sign, at most 7d; default: 24h',
+  ...clusterOptions,
 } as const;
 
 const maxFileBytes = limits.operationsPerRequest * (limits.operationBytes + 1);
@@ -82,7 +85,7 @@ export async function signWithQuorum<N extends RunningOperation>(
   const expiresInSeconds = parseLifetime(options.for ?? '24h', '--for', lifetimes.operationMaximum);
   const before = existsSync(file) ? readSignatures(file) : [];
   checkTarget(file, true);
-  using connected = await connect(context);
+  using connected = await connectAsAdmin(context, options);
   const { client, identity } = connected;
   const { signal } = context;
   const [first] = before;

@@ -15,6 +15,7 @@ import {
 } from '@letterlock/client';
 import { isProblemError, lifetimes, problems } from '@letterlock/protocol';
 import { verifyServerProcess, type BootEvidence } from './boot-identities.ts';
+import { listSharePins, recordGeneration, refuseOlderGeneration } from './share-pins.ts';
 import { createClientForIdentity } from '../connection/connect.ts';
 import type { Context } from '../program/context.ts';
 import { CommandError, exitStatus, createUsageError } from '../errors/exit-status.ts';
@@ -40,7 +41,7 @@ export interface UnsealSession extends BootEvidence {
 
 /** The address of one replica. */
 export interface ReplicaAddress {
-  /** The name to display: the replica's origin, or its host and port if several replicas share the origin. */
+  /** The name to display: the replica's pod or origin, or its host and port if several replicas share the origin. */
   readonly shown: string;
   readonly address: SharedOrigin;
 }
@@ -82,7 +83,9 @@ export async function listReplicaAddresses(context: Context, service: Service): 
   const replicas = mergeLoopbackAddresses((await context.progress('Looking for replicas', Promise.all(found))).flat());
   const countReplicasAt = (origin: string) => replicas.filter((replica) => replica.origin === origin).length;
   return replicas.map((address) => ({
-    shown: countReplicasAt(address.origin) === 1 ? address.origin : address.addresses[0]!,
+    shown:
+      service.podNames?.get(address.addresses[0]!) ??
+      (countReplicasAt(address.origin) === 1 ? address.origin : address.addresses[0]!),
     address,
   }));
 }
@@ -141,7 +144,8 @@ export async function visit(
  * Reads a replica's unseal status, and records on this machine the number of the latest audit checkpoint (a signed,
  * numbered summary of the audit trail) that the replica reports. The recorded number is lowered only with --restored.
  * @throws An integrity error if the reported number is lower than the recorded number and --restored is not given. A
- * lower number means that the store was rolled back, and unsealing would put the old data into use.
+ * lower number means that the store was rolled back, and unsealing would put the old data into use. The same applies to
+ * the generation of the admins' shares.
  */
 async function readStatus(
   context: Context,
@@ -153,8 +157,9 @@ async function readStatus(
   // Before sending the request, read the audit checkpoint number that this machine has recorded. A concurrent command
   // may record a higher number during the request. Compared with that number, the response would wrongly suggest that
   // the store was rolled back.
-  const { checkpoint: seen } = knownServers.installation(fingerprint);
+  const { checkpoint: seen, generation } = knownServers.installation(fingerprint);
   const status = await client.unsealStatus({ signal: context.signal });
+  if (!isRestored) refuseOlderGeneration(shown, status.gen, generation);
   const number = status.verifiedCheckpoint?.n ?? 0;
   if (number < seen && !isRestored) {
     throw new CommandError(
@@ -171,6 +176,8 @@ async function readStatus(
       () => knownServers.changeAll(fingerprint, (server) => ({ ...server, checkpoint: number })),
     );
   }
+  // A sealed server cannot prove its generation, so it can only lower the recorded one, and only with --restored.
+  if (status.isVouched || status.gen < generation) recordGeneration(context, fingerprint, status.gen, isRestored);
   return status;
 }
 
@@ -209,10 +216,10 @@ async function giveShareIfNeeded(
   const { signal } = context;
   const { state } = await context.progress(`Connecting to ${shown}`, client.state({ signal }));
   if (state === 'unsealed') return true;
-  const { given } = await readStatus(context, client, session, shown);
+  const { given, gen } = await readStatus(context, client, session, shown);
   if (given.includes(session.identity.id)) return false;
   try {
-    return (await giveShare(context, client, session)).isUnsealed;
+    return (await giveShare(context, client, session, gen)).isUnsealed;
   } catch (error) {
     // Other admins may have unsealed the replica at the same moment.
     if ((error as { readonly code?: string }).code !== 'conflict') throw error;
@@ -221,8 +228,26 @@ async function giveShareIfNeeded(
   }
 }
 
-function giveShare(context: Context, client: LetterlockClient, session: UnsealSession): Promise<ShareOutcome> {
-  const share = context.knownServers.installation(session.fingerprint).shares.get(session.identity.id);
+function giveShare(
+  context: Context,
+  client: LetterlockClient,
+  session: UnsealSession,
+  generation: number,
+): Promise<ShareOutcome> {
+  const pins = listSharePins(context, session.fingerprint, session.identity.id);
+  const share = pins.find((pin) => pin.generation === generation);
+  if (share === undefined && pins.length > 0 && !session.acceptUnpinnedShare) {
+    throw new CommandError(
+      'integrity',
+      `Cannot give your share: the server has shares of generation ${generation}, which you never checked on this machine`,
+      'unseal from the machine where you ran "share check" after that change of admins; if there is none, confirm the change with the other admins, and add --accept-unpinned-share',
+    );
+  }
+  if (pins.some((pin) => pin.change !== undefined && pin.generation > generation)) {
+    context.output.warn(
+      'You have checked your share of a change of admins that is not in force in this store. If that change was completed, the store has been rolled back, so seal the service and warn the other admins.',
+    );
+  }
   if (share === undefined && !session.acceptUnpinnedShare) {
     throw createUsageError(
       'Cannot give your share: it was never checked on this machine, so a server could trick you into decrypting other data by presenting that data as your encrypted share',

@@ -66,7 +66,7 @@ function formatAdminRows(context: Context, { have, k, given, missing }: Visit): 
 function describeMissingAdmins(context: Context, waiting: readonly Visit[], ownId: string): string {
   const needed = Math.max(...waiting.map(({ k, have }) => k - have));
   const others = [...new Set(waiting.flatMap(({ missing }) => missing))].filter((id) => id !== ownId);
-  return `${needed} of ${formatAdmins(context, others)} must run: letterlock unseal`;
+  return `${needed} of ${formatAdmins(context, others)} must run: ${context.isKubectlPlugin ? 'kubectl ' : ''}letterlock unseal`;
 }
 
 const nextSteps: Readonly<Record<string, string>> = {

@@ -5,19 +5,19 @@
  * the same addresses. Instead, the file `known-clusters.json` records the fingerprint of each installation.
  * @module
  */
-import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { hash, trustConfigMap } from '@letterlock/protocol';
+import type { ServerInspection } from '@letterlock/client';
+import { trustConfigMap } from '@letterlock/protocol';
 import { CommandError } from '../errors/exit-status.ts';
 import { findService, readFingerprint, type ClusterService } from '../kubernetes/find-service.ts';
 import { createKubectl, formatClusterChoice, type ClusterChoice, type Kubectl } from '../kubernetes/kubectl.ts';
 import { forwardPort } from '../kubernetes/port-forward.ts';
 import type { Context } from '../program/context.ts';
-import { createRecordReader, SharedFile } from '../state/json-file.ts';
-import { storeOrWarn } from '../state/own-folder.ts';
+import { readKnownCluster } from '../state/known-clusters.ts';
+import { followRotation } from './follow-rotation.ts';
 import type { Route } from './route.ts';
 import { buildService } from './service.ts';
-import { openTunnel, type Tunnel, type TunnelOptions } from './tunnel.ts';
+import { openTunnel, type TunnelOptions } from './tunnel.ts';
 
 /** The ways in which the CLI uses kubectl to reach the service. */
 export interface ClusterAccess {
@@ -47,9 +47,12 @@ export async function openClusterRoute(context: Context, access: ClusterAccess):
   reading.catch(() => undefined);
   const tunnel = await openTunnel({ service, forward: access.forward, signal: context.signal });
   try {
-    const { isSigned, state } = tunnel.inspection;
-    const fingerprint = isSigned ? await verifyFingerprint(context, access, service, tunnel, await reading) : undefined;
-    if (fingerprint !== undefined) await checkContinuity(context, service, fingerprint);
+    const { inspection } = tunnel;
+    const { isSigned, state } = inspection;
+    const fingerprint = isSigned
+      ? await verifyFingerprint(context, access, service, inspection, await reading)
+      : undefined;
+    if (fingerprint !== undefined) await checkContinuity(context, service, inspection, fingerprint);
     return {
       service: buildService(tunnel.address),
       cluster: { state },
@@ -62,12 +65,30 @@ export async function openClusterRoute(context: Context, access: ClusterAccess):
   }
 }
 
+/**
+ * Returns the fingerprint of the service in a cluster without contacting a server: the one that this machine has
+ * recorded for the installation, or else the one that the cluster publishes.
+ * @throws CommandError if the service cannot be found, or has no known fingerprint.
+ */
+export async function findClusterFingerprint(context: Context, { kubectl }: ClusterAccess): Promise<string> {
+  const service = await findService(kubectl);
+  const known = service.isTransient ? undefined : readKnownCluster(context, service).fingerprint;
+  if (known !== undefined) return followRotation(context, known, { fingerprint: undefined, isSigned: false });
+  const published = await readFingerprint(kubectl, service);
+  if (published !== undefined) return published;
+  throw new CommandError(
+    'unavailable',
+    `Cannot find the service's fingerprint: it is not in the ConfigMap ${service.namespace}/${trustConfigMap.name}`,
+    'give it with --trust',
+  );
+}
+
 /** Returns the server's fingerprint once the cluster publishes the same one. */
-async function verifyFingerprint(
+export async function verifyFingerprint(
   { signal }: Context,
   { kubectl, retryMilliseconds }: ClusterAccess,
   service: ClusterService,
-  { inspection: { fingerprint } }: Tunnel,
+  { fingerprint }: ServerInspection,
   firstRead: string | undefined,
 ): Promise<string> {
   let published = firstRead;
@@ -96,8 +117,13 @@ async function verifyFingerprint(
  * Compares a fingerprint with `--trust`, and with the fingerprint that this installation had when it was last used. The
  * records that detect rollbacks are stored for each fingerprint, so a service must not be able to change it unnoticed.
  */
-async function checkContinuity(context: Context, service: ClusterService, fingerprint: string): Promise<void> {
-  const { output, folders } = context;
+export async function checkContinuity(
+  context: Context,
+  service: ClusterService,
+  inspection: ServerInspection,
+  fingerprint: string,
+): Promise<void> {
+  const { output } = context;
   const { trust } = await context.settings();
   if (trust !== undefined && trust !== fingerprint)
     throw new CommandError(
@@ -106,10 +132,12 @@ async function checkContinuity(context: Context, service: ClusterService, finger
       'choose another cluster with --context, or correct --trust or LETTERLOCK_TRUST',
     );
   const warn = (text: string): void => output.warn(text);
-  const file = new SharedFile(join(folders.config, 'known-clusters.json'), createRecordReader(hash), {}, warn);
-  const installation = `${service.uid}/${service.isTransient ? 'transient' : 'durable'}`;
-  const before = file.read()[installation];
-  if (before === fingerprint) return;
+  const known = readKnownCluster(context, service);
+  const before = known.fingerprint;
+  if (followRotation(context, before ?? fingerprint, inspection) === fingerprint && before !== undefined) {
+    known.record(fingerprint);
+    return;
+  }
   const pinned = Object.values(context.knownServers.all()).map((server) => server.fingerprint);
   if (before === undefined && trust === undefined && pinned.length > 0 && !pinned.includes(fingerprint))
     warn(`The service in kubectl's cluster has the fingerprint ${fingerprint}, which is not one that you have pinned.`);
@@ -121,9 +149,7 @@ async function checkContinuity(context: Context, service: ClusterService, finger
     throw new CommandError(
       'integrity',
       `Cannot trust the service in kubectl's cluster: its fingerprint has changed from ${before} to ${fingerprint}`,
-      `if its operator confirms that it was initialised again, repeat this command once with --trust ${fingerprint}`,
+      `if its operator confirms that it was initialised again or that its instance key was rotated, repeat this command once with --trust ${fingerprint}`,
     );
-  storeOrWarn(warn, 'A later change of the service’s fingerprint would go unnoticed', () =>
-    file.change((all) => ({ ...all, [installation]: fingerprint })),
-  );
+  known.record(fingerprint);
 }

@@ -22,9 +22,11 @@ import { isCardUri } from '../pkcs11/pkcs11-uri.ts';
 import { confirm } from '../terminal/prompt.ts';
 import type { ClusterChoice } from '../kubernetes/kubectl.ts';
 import type { NamespaceChoice } from '../kubernetes/namespace.ts';
+import { adoptFingerprint, followRotation } from './follow-rotation.ts';
 import { hasCluster, openRoute, type Route } from './route.ts';
 import { findPinnedServer, readService, type Service } from './service.ts';
 import { isIdentityId } from '../state/known-identities.ts';
+import { hasFingerprint } from '../state/known-servers.ts';
 import { storeOrWarn } from '../state/own-folder.ts';
 import type { Seen } from '../state/seen-file.ts';
 import { formatTime } from '../terminal/time-text.ts';
@@ -69,11 +71,12 @@ async function resolveRouteFingerprint(context: Context, { service, cluster, fin
   throw new CommandError(
     'sealed',
     `Cannot use the service in kubectl's cluster: it is ${cluster.state}`,
-    `ask an admin of Letterlock to run "letterlock ${cluster.state === 'uninitialised' ? 'init' : 'unseal'}"`,
+    `ask an admin of Letterlock to run "kubectl letterlock ${cluster.state === 'uninitialised' ? 'init' : 'unseal'}"`,
   );
 }
 
-function createConnected(context: Context, route: Route, identity: Identity, fingerprint: string): Connected {
+/** Creates the client for a route and a trusted fingerprint. Disposing the result also disposes the route. */
+export function createConnected(context: Context, route: Route, identity: Identity, fingerprint: string): Connected {
   const { service } = route;
   const client = createClientForIdentity(identity, {
     address: service.address,
@@ -187,21 +190,32 @@ export function requireKeyFile(path: string | undefined, action: string): string
 /**
  * Returns the service fingerprint to trust: the value of `--trust`, the pinned fingerprint, or a fingerprint that the
  * user confirms at a prompt.
+ * @param options - `isRestored` is the value of --restored, for a command that has this option.
  * @throws CommandError if `--trust` contradicts the pinned fingerprint, the service cannot prove its identity, or the
  * user does not confirm the fingerprint.
  */
-export async function resolveTrustedFingerprint(context: Context, service: Service): Promise<string> {
+export async function resolveTrustedFingerprint(
+  context: Context,
+  service: Service,
+  { isRestored }: { readonly isRestored?: boolean } = {},
+): Promise<string> {
   const { trust } = await context.settings();
+  const { signal } = context;
   const origin = service.origins.join(', ');
   const known = findPinnedServer(context, service);
-  if (trust !== undefined) {
-    checkFingerprint(trust);
-    if (known !== undefined && known.fingerprint !== trust)
+  if (trust !== undefined) checkFingerprint(trust);
+  if (known !== undefined) {
+    if (trust !== undefined && !hasFingerprint(known, trust))
       throw createPinMismatchError(origin, known.fingerprint, trust);
-    return trust;
+    const mayBeRestored = isRestored !== undefined && known.formerFingerprints !== undefined;
+    const mayDiffer = known.nextFingerprint !== undefined || mayBeRestored;
+    const fingerprint = mayDiffer
+      ? followRotation(context, known.fingerprint, await inspectServer(service.address, { signal }), isRestored)
+      : known.fingerprint;
+    if (trust !== undefined && trust !== fingerprint) throw createPinMismatchError(origin, fingerprint, trust);
+    return fingerprint;
   }
-  if (known !== undefined) return known.fingerprint;
-  const { signal } = context;
+  if (trust !== undefined) return trust;
   const inspection = await context.progress(`Connecting to ${origin}`, inspectServer(service.address, { signal }));
   if (inspection.fingerprint === undefined || !inspection.isSigned) {
     throw new CommandError(
@@ -259,8 +273,9 @@ export function warnOfUnknownAddress(context: Context, { unknownAddress }: Serve
  * address.
  */
 export function pinServer(context: Context, inspection: ServerInspection, fingerprint: string): void {
+  adoptFingerprint(context, fingerprint);
   const before = context.knownServers.find(inspection.address);
-  const { bootIdentities, cluster, checkpoint } = context.knownServers.installation(fingerprint);
+  const { bootIdentities, cluster, checkpoint, generation } = context.knownServers.installation(fingerprint);
   context.knownServers.put(inspection.address, {
     // The stored hashes of admins' shares belong to one installation, so they are dropped when the fingerprint changes.
     ...(before?.fingerprint === fingerprint ? before : {}),
@@ -273,6 +288,7 @@ export function pinServer(context: Context, inspection: ServerInspection, finger
     ...(bootIdentities.length === 0 ? {} : { bootIdentities }),
     ...(cluster === undefined ? {} : { cluster }),
     ...(checkpoint === 0 ? {} : { checkpoint }),
+    ...(generation === 1 ? {} : { generation }),
   });
 }
 

@@ -1,7 +1,7 @@
 /** Decides whether a command reaches the service at a configured address or through kubectl. @module */
 import type { ServerInspection } from '@letterlock/client';
 import { CommandError } from '../errors/exit-status.ts';
-import { createKubectl, hasKubeconfig } from '../kubernetes/kubectl.ts';
+import { createKubectl, hasKubeconfig, type ClusterChoice } from '../kubernetes/kubectl.ts';
 import type { NamespaceChoice } from '../kubernetes/namespace.ts';
 import type { Context } from '../program/context.ts';
 import { readService, type Service } from './service.ts';
@@ -46,6 +46,23 @@ export async function openRoute(context: Context, cluster?: NamespaceChoice): Pr
     if (mayUseRemembered && isUnreached) return openAddressRoute(context);
     throw error;
   }
+}
+
+/**
+ * Decides whether a command for admins uses kubectl. For these commands, --context and --kubeconfig alone do not
+ * override a remembered address, because they also name the cluster that attests the servers at that address.
+ * @param prefersAddress - Whether a remembered address has priority even under `kubectl letterlock`.
+ */
+export async function isAdminRouteThroughKubectl(
+  context: Context,
+  choice: ClusterChoice,
+  prefersAddress = false,
+): Promise<boolean> {
+  const { addresses, dial } = await context.settings();
+  if (addresses.length > 0 || dial.length > 0) return false;
+  const isRemembered = context.knownServers.remembered().length > 0;
+  if (isRemembered && (prefersAddress || !context.isKubectlPlugin)) return false;
+  return hasCluster(context, choice);
 }
 
 /** Closes the route and throws unless it leads to a remembered service, so that --context cannot bypass a pin. */

@@ -22,6 +22,8 @@ export interface Service {
    * display for the address.
    */
   readonly parts: readonly { readonly shown: string; readonly address: ServiceAddress }[];
+  /** The name of the pod behind each local `host:port`, if the service is reached through kubectl. */
+  readonly podNames?: ReadonlyMap<string, string>;
 }
 
 /**
@@ -93,7 +95,7 @@ export function buildService(address: ServiceAddress): Service {
  * fingerprint.
  * @throws An integrity error if the addresses have different pinned fingerprints.
  */
-export function findPinnedServer(context: Context, { origins }: Service): KnownServer | undefined {
+export function findPinnedServer(context: Context, { origins }: Pick<Service, 'origins'>): KnownServer | undefined {
   const [first, ...others] = origins.flatMap((origin) => context.knownServers.find(origin) ?? []);
   if (first === undefined || others.every(({ fingerprint }) => fingerprint === first.fingerprint)) return first;
   throw new CommandError(

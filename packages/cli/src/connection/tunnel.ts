@@ -20,13 +20,14 @@ export interface TunnelOptions {
   readonly signal: AbortSignal;
 }
 
-interface ReachedReplica extends Omit<Tunnel, keyof Disposable> {
+export interface ReachedReplica extends Omit<Tunnel, keyof Disposable> {
   readonly forward: PortForward;
 }
 
 const apiPort = 8443;
 const inspectTimeoutMilliseconds = 5000;
-const reopenMilliseconds = 1000;
+/** The pause before kubectl is started again, after it failed to forward a port. */
+export const reopenMilliseconds = 1000;
 
 /**
  * Forwards a port to the first unsealed replica or, if there is none, to the first replica that responds. If kubectl
@@ -79,7 +80,12 @@ async function reachReplica(options: TunnelOptions, localPort?: number): Promise
   }
   const sealed = sealedPod === undefined ? undefined : await tryReplica(options, sealedPod, localPort);
   if (typeof sealed === 'object') return sealed;
-  throw new CommandError(
+  throw createUnreachedError(namespace, failures);
+}
+
+/** Creates the error for a service whose pods all failed to respond. */
+export function createUnreachedError(namespace: string, failures: readonly string[]): CommandError {
+  return new CommandError(
     'unavailable',
     `Cannot reach a replica of the service through kubectl: ${failures.join('; ') || 'the chart has no replicas'}`,
     `try again later, or check with "${suggestKubectl(`-n ${namespace} get pod ${serverName}-0`)}"`,
@@ -87,7 +93,7 @@ async function reachReplica(options: TunnelOptions, localPort?: number): Promise
 }
 
 /** Forwards a port to one replica, and inspects the replica. Returns the reason as text if it cannot be reached. */
-async function tryReplica(
+export async function tryReplica(
   { service: { namespace }, forward: start, signal }: TunnelOptions,
   pod: string,
   localPort: number | undefined,

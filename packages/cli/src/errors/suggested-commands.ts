@@ -16,6 +16,8 @@ export interface ChosenOptions {
   readonly trust?: string;
   readonly kubeconfig?: string;
   readonly context?: string;
+  /** Whether the command runs as a plugin of kubectl. */
+  readonly isKubectlPlugin?: boolean;
 }
 
 /**
@@ -23,6 +25,9 @@ export interface ChosenOptions {
  * the command's context is not available. That is safe because a process runs only one command.
  */
 let chosen: ChosenOptions = {};
+
+/** Matches the commands that reach every server pod when they run as a plugin of kubectl. */
+const adminCommand = /^(?:unseal|share check|quorum|trust cluster)(?: |$)/;
 
 /** Records the options of the running command, so that the commands that messages suggest can repeat those options. */
 export function setChosenOptions(options: ChosenOptions): void {
@@ -36,18 +41,20 @@ export function setChosenOptions(options: ChosenOptions): void {
  * @param overrides - Options to use instead of those of the running command.
  */
 export function suggest(command: string, overrides: ChosenOptions = {}): string {
-  const { profile, address = [], dial = [], key, trust, ...cluster } = { ...chosen, ...overrides };
+  const { profile, address = [], dial = [], key, trust, isKubectlPlugin, ...cluster } = { ...chosen, ...overrides };
   // Do not repeat --trust in a `trust` command. The option would skip the fingerprint comparison that the message asks
   // the user to make.
   const isAboutPins = command.startsWith('trust ');
+  const isForAdmins = adminCommand.test(command);
   return [
+    ...(isKubectlPlugin === true && isForAdmins ? ['kubectl'] : []),
     `letterlock ${command}`,
     ...formatOption('--profile', profile, isName, 'PROFILE'),
     ...address.flatMap((each) => formatOption('--address', each, isAddress, 'URL')),
     ...dial.flatMap((each) => formatOption('--dial', each, isAddress, 'HOST:PORT')),
     ...(isAboutPins ? [] : formatOption('--trust', trust, (text) => /^[\w-]{43}$/.test(text), 'FINGERPRINT')),
     ...(isAboutPins ? [] : formatOption('--key', key, isReusablePath, 'KEY')),
-    ...(command.startsWith('trust cluster') ? formatClusterOptions(cluster) : []),
+    ...(isForAdmins ? formatClusterOptions(cluster) : []),
   ].join(' ');
 }
 

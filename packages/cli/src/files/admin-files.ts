@@ -85,34 +85,48 @@ export function createAdminFiles(options: {
 const certificateFileBytes = 65_536;
 const pinnableName = /^[\w@-][\w.@-]{0,63}$/;
 
+/** The certificate of an admin or an unsealer. */
+export interface AdminCertificate {
+  readonly id: string;
+  /** The certificate as DER in base64url. */
+  readonly der: string;
+  readonly name: string | undefined;
+}
+
 /**
  * Reads every certificate in the given files.
  * @throws A usage error if a file contains no certificate.
  */
-export function readAdminCertificates(paths: readonly string[]) {
+export function readAdminCertificates(paths: readonly string[]): readonly AdminCertificate[] {
   return paths.flatMap((path) => {
-    const text = readPemText(readInputFile(path, certificateFileBytes, 'the certificate').bytes);
-    const blocks = text.match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g) ?? [];
-    if (blocks.length === 0) throw createUsageError(`Cannot read ${path}: it has no PEM certificate`);
-    return blocks.map((block) => {
-      const { certificate, der, key } = readCertificate(block);
-      const commonName = /(?:^|\n)CN=([^\n]*)/.exec(certificate.subject)?.[1] ?? '';
-      return {
-        id: key.thumbprint,
-        der: encodeBase64url(der),
-        // The certificate's common name becomes the admin's name only if it has the format that the CLI allows for
-        // identity names.
-        name: pinnableName.test(commonName) ? commonName : undefined,
-      };
-    });
+    const found = parseAdminCertificates(
+      readPemText(readInputFile(path, certificateFileBytes, 'the certificate').bytes),
+    );
+    if (found.length === 0) throw createUsageError(`Cannot read ${path}: it has no PEM certificate`);
+    return found;
   });
+}
+
+/** Parses every PEM certificate in a text. */
+export function parseAdminCertificates(text: string): readonly AdminCertificate[] {
+  const blocks = text.match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g) ?? [];
+  return blocks.map((block) => {
+    const { certificate, der, key } = readCertificate(block);
+    const commonName = /(?:^|\n)CN=([^\n]*)/.exec(certificate.subject)?.[1] ?? '';
+    return { id: key.thumbprint, der: encodeBase64url(der), name: toPinnableName(commonName) };
+  });
+}
+
+/** Returns a certificate's common name if it has the format that the CLI allows for the names of identities. */
+export function toPinnableName(commonName: string | undefined): string | undefined {
+  return commonName !== undefined && pinnableName.test(commonName) ? commonName : undefined;
 }
 
 /**
  * Saves (pins) the name from each admin's certificate as the local name for that admin's id, unless the id already has
  * a name. Warns if the name is pinned to another identity.
  */
-export function pinAdminNames(context: Context, admins: ReturnType<typeof readAdminCertificates>): void {
+export function pinAdminNames(context: Context, admins: readonly Omit<AdminCertificate, 'der'>[]): void {
   for (const { id, name } of admins) {
     if (name === undefined || context.knownIdentities.findName(id) !== undefined) continue;
     const names = context.knownIdentities.names();

@@ -72,7 +72,7 @@ export function openLocalFiles(
 
 /** Creates the context for this process, from its standard streams and environment. */
 export function createProcessContext(options: GlobalOptions, signals: Signals, isKubectlPlugin = false): Context {
-  setChosenOptions(options);
+  setChosenOptions({ ...options, isKubectlPlugin });
   const own = resolveFolders(process.env);
   const { folders, environment } = findDevEnvironment(options, process.env, own) ?? {
     folders: own,

@@ -21,6 +21,8 @@ export function resolvePluginCommand(argv: readonly string[]): { words: readonly
   }
   const name = (rest[0] === 'help' ? rest[1] : rest[0]) ?? '';
   const isTopLevel = catalog.listSubcommands().has(name) && !catalog.listSubcommands('kubernetes').has(name);
-  const command = rest.splice(0, isTopLevel && catalog.isGroup(name) ? 2 : 1);
+  // A name such as `init` is both a group and a command, so the next word may already be an option.
+  const hasSubcommand = isTopLevel && catalog.isGroup(name) && rest[1]?.startsWith('-') === false;
+  const command = rest.splice(0, hasSubcommand ? 2 : 1);
   return { words: [...(isTopLevel ? [] : ['kubernetes']), ...leading, ...command, ...moved, ...rest], isPlugin: true };
 }

@@ -24,6 +24,8 @@ const sharePin = openObject({
    * identifies one server process, and changes at every restart.
    */
   boot: anyText,
+  /** The id of the change of admins that the share belongs to, until this machine has seen that change in force. */
+  change: optional(anyText),
 });
 export type SharePin = ReturnType<typeof sharePin>;
 
@@ -57,6 +59,10 @@ export type ClusterPin = ReturnType<typeof clusterPin>;
 const knownServer = openObject({
   /** The thumbprint of the service's public signing key (the instance key). */
   fingerprint: thumbprint,
+  /** The fingerprint that the service will have after a pending change of admins that rotates its instance key. */
+  nextFingerprint: optional(thumbprint),
+  /** The fingerprints that the service had before such changes. They are trusted only after a deliberate restore. */
+  formerFingerprints: optional(array(thumbprint, Infinity)),
   /** The id of the installation (22 characters). */
   instance: anyText,
   trustDomain: anyText,
@@ -65,6 +71,10 @@ const knownServer = openObject({
   certificates: optional(array(anyText, Infinity)),
   /** The stored hash of each admin's share of the master key, keyed by the admin's id. */
   shares: optional(createRecordReader(sharePin)),
+  /** The hashes of each admin's pending and former shares, keyed by the admin's id. */
+  otherShares: optional(createRecordReader(array(sharePin, Infinity))),
+  /** The newest generation of shares that this machine has seen in force. */
+  generation: optional(integer()),
   /**
    * The thumbprints of the long-lived keys (static identities) with which a server process can prove that it is
    * genuine, if this machine has seen any.
@@ -94,6 +104,14 @@ const knownServer = openObject({
 export type KnownServer = ReturnType<typeof knownServer>;
 const knownServers = createRecordReader(knownServer);
 export type KnownServers = Readonly<Record<string, KnownServer>>;
+
+/** Starts the key of an entry that has no address, because its service is reached through kubectl. */
+export const kubectlKeyPrefix = 'kubectl:';
+
+/** Checks whether a fingerprint is an entry's current, next or former one. */
+export function hasFingerprint(server: KnownServer, fingerprint: string): boolean {
+  return [server.fingerprint, server.nextFingerprint, ...(server.formerFingerprints ?? [])].includes(fingerprint);
+}
 
 /** A service that commands use when they are given no address. */
 export interface RememberedService {
@@ -126,14 +144,16 @@ export class KnownServersFile {
    * the installation's addresses.
    */
   installation(fingerprint: string) {
-    const own = Object.values(this.all()).filter((server) => server.fingerprint === fingerprint);
+    const own = Object.values(this.all()).filter((server) => hasFingerprint(server, fingerprint));
     return {
       bootIdentities: [...new Set(own.flatMap(({ bootIdentities = [] }) => bootIdentities))],
       cluster: own.find(({ cluster }) => cluster !== undefined)?.cluster,
       checkpoint: Math.max(0, ...own.map(({ checkpoint = 0 }) => checkpoint)),
-      // The stored hash of an admin's share applies to the whole installation, even though `letterlock share check`
-      // stores the hash under only the address that it used.
+      // The stored hash of an admin's share applies to the whole installation, even if it is stored under only one
+      // of the addresses.
       shares: new Map(own.toReversed().flatMap(({ shares = {} }) => Object.entries(shares))),
+      otherShares: own.flatMap(({ otherShares }) => otherShares ?? []),
+      generation: Math.max(1, ...own.map(({ generation = 1 }) => generation)),
       waiting: new Map(own.flatMap(({ waiting = {} }) => Object.entries(waiting))),
     };
   }
@@ -178,7 +198,7 @@ export class KnownServersFile {
   /** Applies a change to every entry in `known-servers.json` that has the given server fingerprint. */
   changeAll(fingerprint: string, change: (server: KnownServer) => KnownServer): void {
     this.#file.change((all) => {
-      const own = Object.entries(all).filter(([, server]) => server.fingerprint === fingerprint);
+      const own = Object.entries(all).filter(([, server]) => hasFingerprint(server, fingerprint));
       if (own.length === 0) return all;
       return { ...all, ...Object.fromEntries(own.map(([origin, server]) => [origin, change(server)] as const)) };
     });
@@ -190,14 +210,5 @@ export class KnownServersFile {
     if (isKnown)
       this.#file.change((all) => Object.fromEntries(Object.entries(all).filter(([each]) => each !== origin)));
     return isKnown;
-  }
-
-  pinShare(origin: string, adminId: string, pin: SharePin): void {
-    this.#file.change((all) => {
-      const server = Object.hasOwn(all, origin) ? all[origin] : undefined;
-      if (server === undefined)
-        throw new TypeError('Cannot save the hash of an admin’s share: no fingerprint is pinned for the server');
-      return { ...all, [origin]: { ...server, shares: { ...server.shares, [adminId]: pin } } };
-    });
   }
 }

@@ -10,6 +10,7 @@ import { findFormat, readAuditLines, signatureBytes, splitLines, type AuditLine 
 import { describeLine, mergeByTime } from '../../audit/audit-lines.ts';
 import type { Context } from '../../program/context.ts';
 import { CommandError, createUsageError } from '../../errors/exit-status.ts';
+import { clusterOptions } from '../../kubernetes/kubectl.ts';
 import type { Row } from '../../terminal/output.ts';
 import { formatTime } from '../../terminal/time-text.ts';
 import { defineCommand } from '../../program/command.ts';
@@ -35,6 +36,7 @@ export const auditVerifyCommand = defineCommand({
     '--from <n>':
       'require the audit trail to be complete from this checkpoint number onwards; use 1 if no records were ever deleted',
     '--through <n>': 'require the audit trail to reach this checkpoint number, so that a truncated trail is detected',
+    ...clusterOptions,
   },
   examples: {
     'letterlock audit verify audit.jsonl --trust KWYlWrz4ZyBmLN7j6_dFpeLI0DFzpiW6ZmGVYxVxPyI':
@@ -42,11 +44,17 @@ export const auditVerifyCommand = defineCommand({
     'letterlock audit verify replica-*/audit.jsonl* --through 1440':
       'verify the files of all replicas, and require the audit trail to reach checkpoint 1440',
   },
-  async run(context, { arguments: files, options: { from, through } }) {
+  async run(context, { arguments: files, options: { from, through, ...cluster } }) {
     const expected = { ...parseCheckpointOption('from', from), ...parseCheckpointOption('through', through) };
     // connect.ts is imported lazily because it loads the SDK, which `audit tail` does not need.
     const { resolveExpectedFingerprint } = await import('../../connection/connect.ts');
-    const fingerprint = await resolveExpectedFingerprint(context);
+    const { isAdminRouteThroughKubectl } = await import('../../connection/route.ts');
+    const { createClusterAccess, findClusterFingerprint } = await import('../../connection/cluster-route.ts');
+    const { trust } = await context.settings();
+    const fingerprint =
+      trust === undefined && (await isAdminRouteThroughKubectl(context, cluster))
+        ? await findClusterFingerprint(context, createClusterAccess(cluster))
+        : await resolveExpectedFingerprint(context);
     const verifier = new AuditVerifier(fingerprint);
     for (const file of files) {
       let line = 0;

@@ -5,21 +5,30 @@
  * @module
  */
 import { inspectServer, type Identity } from '@letterlock/client';
+import { limits } from '@letterlock/protocol';
 import { suggest } from '../../errors/suggested-commands.ts';
 import { noteBackups, runOrWarn } from '../../errors/after-success.ts';
 import { verifyStaticIdentity, pinBootIdentities } from '../../admin/boot-identities.ts';
+import { checkOwnShare, pinReplicas } from '../../admin/check-own-share.ts';
+import { confirmInitialAdmins, readLoggedBoot } from '../../admin/init-settings.ts';
+import { pinInstallation, type AdminRoute } from '../../connection/admin-cluster-route.ts';
+import { openAdminRoute } from '../../connection/admin-route.ts';
+import { isAdminRouteThroughKubectl } from '../../connection/route.ts';
+import { clusterOptions } from '../../kubernetes/kubectl.ts';
+import type { Row } from '../../terminal/output.ts';
 import {
   checkFingerprint,
+  createConnected,
   createPinMismatchError,
   pinServer,
   readIdentity,
   createClientForIdentity,
 } from '../../connection/connect.ts';
 import type { Context } from '../../program/context.ts';
-import { CommandError, createUsageError } from '../../errors/exit-status.ts';
+import { CommandError, createUsageError, toExitReport } from '../../errors/exit-status.ts';
 import { isAdminName, createAdminFiles, pinAdminNames, readAdminCertificates } from '../../files/admin-files.ts';
-import { requireOption } from '../../identities/other-identities.ts';
-import { readService, type Service } from '../../connection/service.ts';
+import { formatNameAndId, requireOption } from '../../identities/other-identities.ts';
+import { buildService, type Service } from '../../connection/service.ts';
 import { storeOrWarn } from '../../state/own-folder.ts';
 import { defineCommand } from '../../program/command.ts';
 
@@ -30,18 +39,28 @@ export const initCommand = defineCommand({
     'Run this once, after you first start a service that stores its data in etcd. The service creates its master ' +
     'key and splits it into one share for each admin. Your key must belong to one of the admin certificates in ' +
     "the server's configuration. A transient (in-memory) service initialises itself.\n\n" +
-    "Copy the boot fingerprint, which identifies the server process, from the server's log. Do not take it from " +
+    "Without an address, the command reaches a server pod through kubectl, and reads the pod's boot fingerprint " +
+    "from its log. It asks you to confirm the chart's admins and threshold, unless you give both. It then checks " +
+    'your own share, and pins the cluster.\n\n' +
+    "With an address, copy the boot fingerprint, which identifies the server process, from the server's log. Do not take it from " +
     'the network.\n\n' +
     'Choose the threshold with care: a quorum of admins can unseal the service, and can also use a copy of the ' +
     'store, such as a backup, to read the secrets whose key the service holds for pods.',
   options: {
-    '--certificates <file...>': 'the PEM certificates of all admins',
-    '--threshold <number>': "number of admins needed to unseal; must match the server's configuration; default: 1",
-    '--boot <fingerprint>': "the boot fingerprint from the server's log",
+    '--certificates <file...>':
+      'the PEM certificates of all admins; default through kubectl: those in the chart’s values',
+    '--threshold <number>':
+      "number of admins needed to unseal; must match the server's configuration; default: 1, or the chart's value through kubectl",
+    '--boot <fingerprint>': "the boot fingerprint from the server's log; default through kubectl: read it from the log",
     '--trust-boot <fingerprint...>':
       'fingerprints of the static identities (long-lived keys that attest the replicas) to pin; default: the static identity of the server being initialised',
+    ...clusterOptions,
   },
   examples: {
+    'kubectl letterlock init --key alice.key':
+      "initialise the service in kubectl's cluster, after you confirm its admins",
+    'kubectl letterlock init --certificates alice.crt bob.crt carol.crt --threshold 2 --key alice.key':
+      'do the same without a prompt',
     'letterlock init --certificates alice.crt bob.crt carol.crt --boot FINGERPRINT --key alice.key':
       'initialise as alice, so that any one of three admins can unseal',
     'letterlock init --certificates alice.crt bob.crt carol.crt --threshold 2 --boot FINGERPRINT --key alice.key':
@@ -50,30 +69,42 @@ export const initCommand = defineCommand({
       'initialise as an admin whose key is on a smart card',
   },
   async run(context, { options }) {
-    const boot = requireOption(options.boot, '--boot', 'the boot fingerprint that the server printed at start');
-    checkFingerprint(boot, '--boot');
+    const isThroughKubectl = await isAdminRouteThroughKubectl(context, options);
+    if (!isThroughKubectl)
+      requireOption(options.boot, '--boot', 'the boot fingerprint that the server printed at start');
+    if (options.boot !== undefined) checkFingerprint(options.boot, '--boot');
     const trusted = options.trustBoot ?? [];
     for (const fingerprint of trusted) checkFingerprint(fingerprint, '--trust-boot');
-    const files = options.certificates ?? [];
-    if (files.length === 0)
+    if (options.certificates === undefined && !isThroughKubectl)
       throw createUsageError('Cannot initialise: --certificates is missing', 'name the certificates of all admins');
-    const threshold = Number(options.threshold ?? 1);
-    const admins = readAdminCertificates(files);
-    if (!Number.isInteger(threshold) || threshold < 1 || threshold > admins.length) {
-      throw createUsageError(`Cannot initialise: --threshold must be a number from 1 to ${admins.length}`);
-    }
+    const given = {
+      admins: readAdminCertificates(options.certificates ?? []),
+      threshold: options.threshold === undefined ? undefined : Number(options.threshold),
+    };
+    const maxThreshold = given.admins.length || limits.admins;
+    if (
+      given.threshold !== undefined &&
+      !(Number.isInteger(given.threshold) && given.threshold >= 1 && given.threshold <= maxThreshold)
+    )
+      throw createUsageError(`Cannot initialise: --threshold must be a number from 1 to ${maxThreshold}`);
     const identity = await readIdentity(context);
+    using route = await openAdminRoute(context, options);
+    const { through } = route;
     // Only one replica is initialised. If several addresses are given, the first address is used.
-    const place = (await readService(context)).parts[0]!;
-    const { shown: origin, address } = place;
+    const place = route.service.parts[0]!;
+    const { address } = place;
+    const origin = through?.pods[0].name ?? place.shown;
     const before = await inspectServer(address, { signal: context.signal });
     if (before.state !== 'uninitialised') {
       throw new CommandError(
         'usage',
         `Cannot initialise ${origin}: it is ${before.state}`,
-        `the service is already initialised, so pin it with "${suggest('trust add')}"`,
+        `the service is already initialised, so ${through ? `check your share with "${suggest('share check')}"` : `pin it with "${suggest('trust add')}"`}`,
       );
     }
+    const boot = options.boot ?? (await readLoggedBoot(through!));
+    const { admins, threshold = 1 } =
+      through === undefined ? given : await confirmInitialAdmins(context, through, given);
     using client = createClientForIdentity(identity, { address, trust: { onFirstContact: () => false } });
     // Read this machine's files of pinned fingerprints and names now, so that a corrupt file stops the command before
     // it initialises the service. A service can be initialised only once, so the admin could not simply repeat the
@@ -85,7 +116,7 @@ export const initCommand = defineCommand({
       client.initialise({ boot, admins: admins.map(({ der }) => der), k: threshold, signal: context.signal }),
     );
     runOrWarn(context, () => pinAdminNames(context, admins));
-    await pinInitialisedService(context, { place, identity, boot, trusted, holders: admins.length, threshold });
+    await pinInitialisedService(context, { route, place, identity, boot, trusted, holders: admins.length, threshold });
   },
 });
 
@@ -94,6 +125,7 @@ const clusterAttestedText =
   'by its Kubernetes cluster: each admin must pin the cluster with "letterlock trust cluster"';
 
 interface Initialised {
+  readonly route: AdminRoute;
   /** The replica that was initialised. */
   readonly place: Service['parts'][number];
   readonly identity: Identity;
@@ -105,7 +137,7 @@ async function pinInitialisedService(
   context: Context,
   initialised: Initialised & { readonly holders: number; readonly threshold: number },
 ): Promise<void> {
-  const { place, holders, threshold } = initialised;
+  const { route, place, holders, threshold } = initialised;
   const inspection = await inspectServer(place.address, { signal: context.signal });
   const origin = inspection.address;
   const { fingerprint } = inspection;
@@ -122,11 +154,20 @@ async function pinInitialisedService(
     (text) => context.output.warn(text),
     'The service is not pinned on this machine, so write down its fingerprint',
     () => {
-      pinServer(context, inspection, fingerprint);
+      if (route.through === undefined) pinServer(context, inspection, fingerprint);
+      else pinInstallation(context, route.through.installation, inspection, fingerprint);
       pinBootIdentities(context, fingerprint, identities);
     },
   );
-  context.output.result({ address: origin, fingerprint, admins: holders, threshold, bootIdentities: identities }, [
+  const result = { address: origin, fingerprint, admins: holders, threshold, bootIdentities: identities };
+  if (route.through !== undefined) {
+    context.output.result(result, [
+      ['fingerprint', fingerprint],
+      ...(await finishThroughKubectl(context, initialised, fingerprint)),
+    ]);
+    return;
+  }
+  context.output.result(result, [
     ['fingerprint', fingerprint],
     ['pinned for', isPinned ? origin : undefined],
     ['attested by', identities],
@@ -137,6 +178,36 @@ async function pinInitialisedService(
     ],
     ['then', 'test the shares once with "letterlock seal" and "letterlock unseal"'],
   ]);
+}
+
+/** Checks the admin's own share and pins the cluster, and returns the rows that say who must act next. */
+async function finishThroughKubectl(
+  context: Context,
+  { route: all, place, identity }: Initialised,
+  fingerprint: string,
+): Promise<readonly Row[]> {
+  // Use only the initialised replica, because the others may not have noticed the initialisation yet.
+  const route = { ...all, service: buildService(place.address), [Symbol.dispose]: () => undefined };
+  using connected = { ...createConnected(context, route, identity, fingerprint), route };
+  const command = `kubectl letterlock share check --trust ${fingerprint} --key KEY`;
+  try {
+    const { newCluster } = await pinReplicas(context, connected);
+    const { missing = [] } = await checkOwnShare(context, connected, false);
+    return [
+      ['share', 'opens, and is now pinned'],
+      ['cluster', newCluster && `${newCluster.issuer} is now pinned`],
+      ['image', newCluster?.images],
+      ['missing', missing.map((id) => formatNameAndId(context, id))],
+      [
+        'next',
+        missing.length === 0 ? undefined : `the service stores no secrets until each of them has run: ${command}`,
+      ],
+    ];
+  } catch (error) {
+    // The service cannot be initialised again, so the fingerprint must be printed whatever happens here.
+    context.output.warn(`Your share was not checked. ${toExitReport(error).line}`);
+    return [['next', `the service stores no secrets until every admin has run: ${command}`]];
+  }
 }
 
 /**

@@ -6,12 +6,13 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { suggest } from '../../errors/suggested-commands.ts';
 import { runOrWarn } from '../../errors/after-success.ts';
 import { toAttestationResult, type ClusterAttestation, type PinnedCluster } from '../../admin/cluster-attestation.ts';
-import { checkFingerprint, readIdentity, resolveTrustedFingerprint } from '../../connection/connect.ts';
+import { isSameChoice, offerRestoredCluster } from '../../admin/pin-cluster.ts';
+import { openAdminRoute } from '../../connection/admin-route.ts';
+import { checkFingerprint, readIdentity } from '../../connection/connect.ts';
 import type { Context } from '../../program/context.ts';
-import { exitStatus, createUsageError } from '../../errors/exit-status.ts';
-import { clusterOptions, createKubectl, type ClusterChoice } from '../../kubernetes/kubectl.ts';
+import { CommandError, exitStatus, createUsageError } from '../../errors/exit-status.ts';
+import { clusterOptions, createKubectl, resolveClusterChoice, type ClusterChoice } from '../../kubernetes/kubectl.ts';
 import type { Result, Row } from '../../terminal/output.ts';
-import { readService } from '../../connection/service.ts';
 import type { ClusterPin } from '../../state/known-servers.ts';
 import { formatTime } from '../../terminal/time-text.ts';
 import { formatAdmins, formatReplicaRows, formatShareRows, formatWaitingLines } from '../../admin/unseal-report.ts';
@@ -34,9 +35,11 @@ const options = {
     'unseal although you never ran "share check" on this machine; the server stores your share encrypted, and you then trust it to send you the genuine share to decrypt',
   ...clusterOptions,
   '--offline':
-    "verify only the servers' ServiceAccount tokens, against the cluster's pinned keys, and do not run kubectl",
+    "verify only the servers' ServiceAccount tokens, against the cluster's pinned keys, and do not check their pods with kubectl",
   '--restored':
-    'unseal even if the store has been rolled back, which means that its audit trail is older than the one that this machine last saw; use this only after you restored a backup',
+    'unseal even if the store has been rolled back, which means that its audit trail or its set of admins is older than the one that this machine last saw; use this only after you restored a backup',
+  '--trust-cluster':
+    "with --restored: pin kubectl's cluster in place of the pinned one, without a prompt; use this after you restored a backup into a new cluster",
   '--status': 'only show who has given a share and who is missing; do not give yours',
   '--wait':
     'wait up to 15 minutes for the other admins, then verify the signed record of which admins unsealed the service',
@@ -54,7 +57,8 @@ export const unsealCommand = defineCommand({
     'A sealed service cannot decrypt its store, and serves no secrets until a quorum of admins have given their ' +
     'shares of the master key. This command decrypts your share on this machine, compares it with the hash saved by ' +
     '"letterlock share check", and encrypts it for one server process. Each replica counts its own shares, so ' +
-    'the command contacts every IP address that the service’s host names resolve to.\n\n' +
+    'the command contacts every IP address that the service’s host names resolve to. Without an address, it ' +
+    'reaches every server pod through kubectl.\n\n' +
     'Each server process is verified first, by its pinned static identity (a long-lived replica key) or by the boot fingerprint from its log. In ' +
     'Kubernetes, it is verified by its ServiceAccount token and, with kubectl, by its pod, image and log (see ' +
     '"letterlock trust cluster"). A process gets no share if it fails these checks, or if its store is older ' +
@@ -62,6 +66,7 @@ export const unsealCommand = defineCommand({
     'The exit status is 6 while any reachable replica still needs shares.',
   options,
   examples: {
+    'kubectl letterlock unseal --key alice.key': "give your share to every server pod in kubectl's cluster",
     'letterlock unseal --key alice.key': 'give your share',
     'letterlock unseal --key alice.key --wait': 'give your share, and wait for the other admins',
     'letterlock unseal --key alice.key --status':
@@ -74,9 +79,21 @@ export const unsealCommand = defineCommand({
   async run(context, { options: flags }) {
     for (const boot of flags.boot ?? []) checkFingerprint(boot, '--boot');
     for (const boot of flags.trustBoot ?? []) checkFingerprint(boot, '--trust-boot');
+    if (flags.trustCluster && !flags.restored)
+      throw createUsageError(
+        'Cannot use --trust-cluster without --restored',
+        `to pin a cluster, run: ${suggest('trust cluster')}`,
+      );
     const identity = await readIdentity(context);
-    const service = await readService(context);
-    const fingerprint = await resolveTrustedFingerprint(context, service);
+    using route = await openAdminRoute(context, {
+      ...flags,
+      isRestored: flags.restored,
+      prefersAddress: flags.offline,
+    });
+    const { service, through } = route;
+    const fingerprint = await route.resolveFingerprint();
+    if (through !== undefined && flags.restored && !flags.offline)
+      await offerRestoredCluster(context, through, fingerprint, flags.trustCluster);
     const known = context.knownServers.installation(fingerprint);
     const session: UnsealSession = {
       identity,
@@ -87,7 +104,9 @@ export const unsealCommand = defineCommand({
       boots: flags.boot,
       acceptUnpinnedShare: flags.acceptUnpinnedShare,
       isRestored: flags.restored,
-      cluster: chooseCluster(known.cluster, flags),
+      // Through kubectl, the cluster options choose the route, so they do not imply that a cluster is pinned.
+      cluster: chooseCluster(known.cluster, through && !known.cluster ? { offline: flags.offline } : flags),
+      needsPinnedKey: through !== undefined && (await isOtherCluster(context, known.cluster, flags)),
       attested: new Map<string, ClusterAttestation>(),
       waiting: new Map(known.waiting),
     };
@@ -97,7 +116,8 @@ export const unsealCommand = defineCommand({
     runOrWarn(context, () => rememberWaiting(context, session, visits));
     if (flags.wait) visits = await waitForOthers(context, session, visits);
     const refused = visits.find(({ state }) => state === 'refused');
-    const isReached = printReport(context, visits, session);
+    const unreached = (through?.unreached ?? []).map((address) => createUnreachedVisit(address));
+    const isReached = printReport(context, [...visits, ...unreached], session);
     if (refused !== undefined) throw refused.failure;
     requireTranscripts(context, session, visits);
     if (!isReached) throw visits[0]?.failure;
@@ -123,6 +143,20 @@ function chooseCluster(
   }
   if (flags.offline || (!isChosen && !pin.isReachable)) return { pin, kubectl: undefined };
   return { pin, kubectl: createKubectl(isChosen ? flags : pin) };
+}
+
+/**
+ * Checks whether the cluster options name a different cluster from the pinned one. Such a cluster could report this
+ * service's fingerprint and token issuer, and attest an impostor with its own keys.
+ */
+async function isOtherCluster(context: Context, pin: ClusterPin | undefined, flags: ClusterChoice): Promise<boolean> {
+  if (pin === undefined || (flags.kubeconfig ?? flags.context) === undefined) return false;
+  return !isSameChoice(pin, await resolveClusterChoice(flags, context.environment));
+}
+
+function createUnreachedVisit(pod: string): Visit {
+  const failure = new CommandError('unavailable', `Cannot reach ${pod} through kubectl`);
+  return { address: pod, state: 'not reached', have: 0, k: 0, given: [], missing: [], failure };
 }
 
 /**

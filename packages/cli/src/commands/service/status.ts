@@ -4,6 +4,7 @@ import { suggest } from '../../errors/suggested-commands.ts';
 import { checkFingerprint, createPinMismatchError, warnOfUnknownAddress } from '../../connection/connect.ts';
 import { rolledBackText } from '../doctor.ts';
 import { exitStatus } from '../../errors/exit-status.ts';
+import { followRotation } from '../../connection/follow-rotation.ts';
 import { openRoute } from '../../connection/route.ts';
 import { findPinnedServer, type Service } from '../../connection/service.ts';
 import { clusterOptions } from '../../kubernetes/kubectl.ts';
@@ -28,7 +29,8 @@ export const statusCommand = defineCommand({
     const names = service.origins.join(', ');
     const inspection = await context.progress(`Connecting to ${names}`, inspectServer(service.address, { signal }));
     const origin = inspection.address;
-    const pinned = trust ?? (cluster ? route.fingerprint : findPinnedServer(context, service)?.fingerprint);
+    const known = cluster || trust !== undefined ? undefined : findPinnedServer(context, service);
+    const pinned = trust ?? route.fingerprint ?? (known && followRotation(context, known.fingerprint, inspection));
     const replicas =
       service.parts.length === 1
         ? []

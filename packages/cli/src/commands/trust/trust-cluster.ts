@@ -4,7 +4,7 @@
  * @module
  */
 import { readClusterKeys } from '@letterlock/crypto';
-import { canonicalize, isImageDigest, translateProblem } from '@letterlock/protocol';
+import { isImageDigest, translateProblem } from '@letterlock/protocol';
 import { suggest, suggestKubectl } from '../../errors/suggested-commands.ts';
 import type { Context } from '../../program/context.ts';
 import { CommandError, createUsageError } from '../../errors/exit-status.ts';
@@ -14,7 +14,9 @@ import { readCluster, serverName, type ClusterFacts } from '../../kubernetes/obj
 import { requireOption } from '../../identities/other-identities.ts';
 import type { Row } from '../../terminal/output.ts';
 import { confirm } from '../../terminal/prompt.ts';
-import { findPinnedServer, readService } from '../../connection/service.ts';
+import { isSameChoice, sharesKey } from '../../admin/pin-cluster.ts';
+import { openAdminRoute } from '../../connection/admin-route.ts';
+import { findPinnedServer, type Service } from '../../connection/service.ts';
 import type { ClusterPin } from '../../state/known-servers.ts';
 import { defineCommand, type OptionValues } from '../../program/command.ts';
 
@@ -38,7 +40,7 @@ export const trustClusterCommand = defineCommand({
     "command pins (remembers) the cluster's signing keys and the server's images on this machine. " +
     '"letterlock unseal" then verifies each server\'s token before it gives your share, and checks the pod, its ' +
     'image and its log with kubectl.\n\n' +
-    'Pin the service first, with "letterlock trust add". Run this command again when the cluster rotates its ' +
+    'If you reach the service at an address, pin it first, with "letterlock trust add". Run this command again when the cluster rotates its ' +
     'signing keys, or when the service gets a new image.',
   options,
   examples: {
@@ -56,15 +58,9 @@ export const trustClusterCommand = defineCommand({
         'a digest is "sha256:" followed by 64 hexadecimal digits',
       );
     }
-    const service = await readService(context);
-    const known = findPinnedServer(context, service);
-    if (known === undefined) {
-      throw createUsageError(
-        `Cannot pin a cluster: the service at ${service.origins[0]} itself is not pinned`,
-        `pin the service first: ${suggest('trust add')}`,
-      );
-    }
-    const { fingerprint } = known;
+    const prefersAddress = flags.jwks !== undefined;
+    using route = await openAdminRoute(context, { ...flags, prefersAddress });
+    const fingerprint = route.through ? await route.resolveFingerprint() : requirePinned(context, route.service);
     const isReachable = flags.jwks === undefined;
     const facts = isReachable
       ? await context.progress('Reading the cluster', readCluster(createKubectl(flags)))
@@ -80,6 +76,14 @@ export const trustClusterCommand = defineCommand({
     );
     if (before !== undefined && !flags.replace) requireSameCluster(before, facts, keys);
     const { kubeconfig, context: chosen } = isReachable ? await resolveClusterChoice(flags, context.environment) : {};
+    // Through kubectl, the cluster itself says which service it runs, and it can copy another cluster's public keys.
+    if (route.through && before && !flags.replace && !isSameChoice(before, { kubeconfig, context: chosen })) {
+      throw new CommandError(
+        'integrity',
+        `Cannot pin the cluster: the service ${fingerprint} is pinned for another context or kubeconfig file`,
+        "select the service's cluster with --context or --kubeconfig; if you know that this is its cluster, add --replace",
+      );
+    }
     const pin: ClusterPin = {
       issuer: facts.issuer,
       keys,
@@ -98,6 +102,15 @@ export const trustClusterCommand = defineCommand({
     ]);
   },
 });
+
+function requirePinned(context: Context, service: Service): string {
+  const known = findPinnedServer(context, service);
+  if (known !== undefined) return known.fingerprint;
+  throw createUsageError(
+    `Cannot pin a cluster: the service at ${service.origins[0]} itself is not pinned`,
+    `pin the service first: ${suggest('trust add')}`,
+  );
+}
 
 function readFactsFromFile(
   path: string,
@@ -131,8 +144,7 @@ function requireSameCluster(before: ClusterPin, facts: ClusterFacts, keys: Clust
       "select the service's cluster with --context or --kubeconfig; if the service was moved on purpose, add --replace",
     );
   }
-  const pinned = new Set(before.keys.map((key) => canonicalize({ ...key })));
-  if (keys.some((key) => pinned.has(canonicalize({ ...key })))) return;
+  if (sharesKey(before, keys)) return;
   throw new CommandError(
     'integrity',
     'Cannot pin the cluster: none of its signing keys matches a key that was pinned earlier',

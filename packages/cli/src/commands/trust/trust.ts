@@ -20,15 +20,25 @@ import { CommandError, createUsageError } from '../../errors/exit-status.ts';
 import { writeFileAtomically } from '../../files/write-file.ts';
 import { findPinnedServer, readService, buildService, type Service } from '../../connection/service.ts';
 import { formatTime } from '../../terminal/time-text.ts';
+import { createClusterAccess, findClusterFingerprint } from '../../connection/cluster-route.ts';
+import { isAdminRouteThroughKubectl } from '../../connection/route.ts';
+import { findService } from '../../kubernetes/find-service.ts';
+import { clusterOptions, createKubectl, type ClusterChoice } from '../../kubernetes/kubectl.ts';
+import { readKnownCluster } from '../../state/known-clusters.ts';
+import { hasFingerprint, kubectlKeyPrefix } from '../../state/known-servers.ts';
 import { defineCommand } from '../../program/command.ts';
 import { formatClusterRows } from './trust-cluster.ts';
 
 export const trustShowCommand = defineCommand({
   examples: { 'letterlock trust show': 'show the fingerprint that is pinned for the currently selected service' },
-  async run(context) {
-    const service = await readService(context);
-    const [origin] = service.origins;
-    const known = findPinnedServer(context, service);
+  options: clusterOptions,
+  async run(context, { options }) {
+    const isThroughKubectl = await isAdminRouteThroughKubectl(context, options);
+    const origins = isThroughKubectl
+      ? await findKubectlEntries(context, options)
+      : (await readService(context)).origins;
+    const [origin] = origins;
+    const known = findPinnedServer(context, { origins });
     if (known === undefined)
       throw createUsageError(`Cannot show ${origin}: it is not pinned`, `pin it with "${suggest('trust add')}"`);
     const { fingerprint, instance, trustDomain, pinnedAt, shares = {}, bootIdentities = [], cluster } = known;
@@ -56,6 +66,24 @@ export const trustShowCommand = defineCommand({
     );
   },
 });
+
+/**
+ * Returns the keys in `known-servers.json` that hold the pins of the service in kubectl's cluster, without contacting
+ * a server.
+ * @throws A usage error if there are none.
+ */
+async function findKubectlEntries(context: Context, choice: ClusterChoice): Promise<Service['origins']> {
+  const fingerprint = await findClusterFingerprint(context, createClusterAccess(choice));
+  const [first, ...others] = Object.entries(context.knownServers.all())
+    .filter(([, server]) => hasFingerprint(server, fingerprint))
+    .map(([key]) => key)
+    .toSorted((a, b) => Number(b.startsWith(kubectlKeyPrefix)) - Number(a.startsWith(kubectlKeyPrefix)));
+  if (first !== undefined) return [first, ...others];
+  throw createUsageError(
+    "Cannot find the pins of the service in kubectl's cluster: it is not pinned",
+    `an admin pins it with: ${suggest('share check')}`,
+  );
+}
 
 export const trustExportCommand = defineCommand({
   description:
@@ -99,8 +127,13 @@ export const trustRemoveCommand = defineCommand({
     'If you are an admin, this also removes the hash of your share that is saved on this machine. Run "letterlock share check" after you pin ' +
     'the service again.',
   examples: { 'letterlock trust remove --address https://old.example.com:8443': 'forget this service' },
-  async run(context) {
-    const { origins } = await readService(context);
+  options: clusterOptions,
+  async run(context, { options }) {
+    const isThroughKubectl = await isAdminRouteThroughKubectl(context, options);
+    const origins = isThroughKubectl
+      ? await findKubectlEntries(context, options)
+      : (await readService(context)).origins;
+    if (isThroughKubectl) readKnownCluster(context, await findService(createKubectl(options))).forget();
     const removed = origins.filter((origin) => context.knownServers.remove(origin));
     if (removed.length === 0)
       throw createUsageError(`Cannot remove ${origins.join(', ')}: it is not pinned`, 'see "letterlock trust list"');
