@@ -15,6 +15,7 @@ import {
 } from '@letterlock/client';
 import { isProblemError, lifetimes, problems } from '@letterlock/protocol';
 import { verifyServerProcess, type BootEvidence } from './boot-identities.ts';
+import { isStoreOlder, readCheckpointNumber } from './rollback-check.ts';
 import { listSharePins, recordGeneration, refuseOlderGeneration } from './share-pins.ts';
 import { createClientForIdentity } from '../connection/connect.ts';
 import type { Context } from '../program/context.ts';
@@ -160,8 +161,8 @@ async function readStatus(
   const { checkpoint: seen, generation } = knownServers.installation(fingerprint);
   const status = await client.unsealStatus({ signal: context.signal });
   if (!isRestored) refuseOlderGeneration(shown, status.gen, generation);
-  const number = status.verifiedCheckpoint?.n ?? 0;
-  if (number < seen && !isRestored) {
+  const number = readCheckpointNumber(status);
+  if (isStoreOlder(status, seen) && !isRestored) {
     throw new CommandError(
       'integrity',
       `Cannot trust the store of ${shown}: its last checkpoint is ${number}, and this machine has seen ${seen}`,

@@ -152,7 +152,7 @@ export class KnownServersFile {
       // The stored hash of an admin's share applies to the whole installation, even if it is stored under only one
       // of the addresses.
       shares: new Map(own.toReversed().flatMap(({ shares = {} }) => Object.entries(shares))),
-      otherShares: own.flatMap(({ otherShares }) => otherShares ?? []),
+      otherShares: own.map(({ otherShares = {} }) => otherShares),
       generation: Math.max(1, ...own.map(({ generation = 1 }) => generation)),
       waiting: new Map(own.flatMap(({ waiting = {} }) => Object.entries(waiting))),
     };
