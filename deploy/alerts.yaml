@@ -172,6 +172,16 @@ groups:
             The usual cause is that the store is unavailable, so check whether LetterlockStoreUnavailable is also
             firing. If it is not, the log gives the reason
           guide: docs/how-to/monitoring.md#the-log
+      - alert: LetterlockCaUnusable
+        expr: letterlock_unready{reason="ca_unusable"} == 1
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: '{{ $labels.instance }} is not ready, because agents would reject the certificates that it issues'
+          description: >-
+            Its clock differs from that of most replicas, or it could not store an extended CA. Compare the clocks, and
+            read the server's log
+          guide: docs/how-to/runbook.md#a-server-cannot-issue-valid-certificates
       - alert: LetterlockClockInDoubt
         expr: letterlock_clock_in_doubt == 1
         for: 5m
