@@ -15,6 +15,8 @@ const usage = `Usage: make image ARGUMENTS="[program…] [options]"
 
 Builds container images as tar files in dist/image, each with a software bill of materials (SBOM).
 
+After you push the images, sign their digests with "letterlock release sign" (docs/how-to/sign-releases.md).
+
   program                      ${Object.keys(imagePrograms).join(' or ')} (default: both)
   --base IMAGE                 a distroless Node 26 base image, ideally pinned by digest; needs a container engine
                                (default: assemble a base from this machine's Node and libraries)

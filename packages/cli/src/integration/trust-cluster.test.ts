@@ -5,10 +5,16 @@
  */
 import { writeFileSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, jest, test } from '@jest/globals';
-import { hash43 } from '@letterlock/crypto';
+import { generateSigningKey, hash43, signRelease } from '@letterlock/crypto';
 import { KnownServersFile, type ClusterPin } from '../state/known-servers.ts';
 import { createClusterSigner, issuer } from '../testing/cluster-signer.ts';
-import { serverDigest, buildHealthyCluster, writeFakeKubectl, type FakeCluster } from '../testing/fake-cluster.ts';
+import {
+  serverDigest,
+  buildHealthyCluster,
+  buildServerPodObject,
+  writeFakeKubectl,
+  type FakeCluster,
+} from '../testing/fake-cluster.ts';
 import { createHome, runCli, splitCommandLine, type Home, type CliResult } from '../testing/run-cli.ts';
 import { runAtTerminal } from '../testing/terminal.ts';
 
@@ -77,6 +83,25 @@ describe('letterlock trust cluster', () => {
     writeFileSync(home.path('kube.yaml'), '');
     expect(await run('trust cluster --kubeconfig kube.yaml')).toMatchObject({ status: 0 });
     expect(pins()[0]).toMatchObject({ kubeconfig: home.path('kube.yaml'), context: 'current' });
+  });
+
+  test('pins a release key, and asks about a running image only if it is in no accepted release', async () => {
+    const key = generateSigningKey();
+    const release = signRelease(key, { agent: [serverDigest], iat: 1, n: 3, server: [serverDigest], version: '3' });
+    const pod = buildServerPodObject('letterlock-server-0');
+    const pods = [{ ...pod, metadata: { ...pod.metadata, annotations: { 'letterlock.dev/release': release } } }];
+    const cluster = buildHealthyCluster(0);
+    writeFakeKubectl(home.path('bin'), {
+      ...cluster,
+      objects: { ...cluster.objects, pods },
+      documents: first.documents,
+    });
+    const tooHigh = await run(`trust cluster --release-key ${key.thumbprint} --min-release 4`);
+    expect(tooHigh).toMatchObject({ status: 2, stderr: expect.stringContaining('--image') });
+    await run(`trust cluster --release-key ${key.thumbprint} --min-release 3`);
+    expect(pins()[0]).toMatchObject({ images: [], releaseKeys: [key.thumbprint], minRelease: 3 });
+    await run(`trust cluster --without-release-key --image ${serverDigest}`);
+    expect(pins()[0]).not.toHaveProperty('releaseKeys');
   });
 
   test('refuses a new issuer or an entirely new set of keys, and leaves the pin unchanged', async () => {

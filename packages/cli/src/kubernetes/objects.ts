@@ -2,7 +2,14 @@
  * Declares types for the Kubernetes objects that commands read, and functions that find and inspect those objects.
  * @module
  */
-import { agentContainerName, isSelected, kubernetesGroup, type LabelSelector, type RunsAs } from '@letterlock/protocol';
+import {
+  agentContainerName,
+  isSelected,
+  kubernetesGroup,
+  type LabelSelector,
+  type RunsAs,
+  releaseAnnotations,
+} from '@letterlock/protocol';
 import { CommandError } from '../errors/exit-status.ts';
 import { list, readPath, unlessDenied, type Kubectl } from './kubectl.ts';
 
@@ -216,6 +223,8 @@ export interface ClusterFacts {
   readonly serviceAccount: string;
   /** The digests of the images that the server's pods are running. */
   readonly images: readonly string[];
+  /** The image and the unverified signed release of each running server pod. */
+  readonly releases?: readonly { readonly image: string; readonly release: string | undefined }[];
 }
 
 /**
@@ -248,5 +257,9 @@ export async function readCluster(kubectl: Kubectl): Promise<ClusterFacts> {
     namespace: metadata.namespace ?? '',
     serviceAccount: spec.template.spec.serviceAccountName ?? 'default',
     images: [...new Set(pods.flatMap((pod) => findServerImage(pod) ?? []))].toSorted(),
+    releases: pods.flatMap((pod) => {
+      const image = findServerImage(pod);
+      return image === undefined ? [] : { image, release: pod.metadata.annotations?.[releaseAnnotations.server] };
+    }),
   };
 }

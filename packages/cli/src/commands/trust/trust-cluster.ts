@@ -3,7 +3,7 @@
  * images. A change in these values may mean an attack, so pinned values are replaced only with the user's consent.
  * @module
  */
-import { readClusterKeys } from '@letterlock/crypto';
+import { readClusterKeys, verifyReleaseImage, type ReleasePolicy } from '@letterlock/crypto';
 import { isImageDigest, translateProblem } from '@letterlock/protocol';
 import { suggest, suggestKubectl } from '../../errors/suggested-commands.ts';
 import type { Context } from '../../program/context.ts';
@@ -12,6 +12,7 @@ import { readTextFile } from '../../files/read-file.ts';
 import { clusterOptions, createKubectl, resolveClusterChoice } from '../../kubernetes/kubectl.ts';
 import { readCluster, serverName, type ClusterFacts } from '../../kubernetes/objects.ts';
 import { requireOption } from '../../identities/other-identities.ts';
+import { chooseReleasePolicy } from '../../releases/release-options.ts';
 import type { Row } from '../../terminal/output.ts';
 import { confirm } from '../../terminal/prompt.ts';
 import { isSameChoice, sharesKey } from '../../admin/pin-cluster.ts';
@@ -24,6 +25,11 @@ const options = {
   ...clusterOptions,
   '--image <digest...>':
     'all image digests (sha256:…) that the server may run; default: prompt to accept the running images',
+  '--release-key <fingerprint...>':
+    'also trust the server images of releases that these keys signed; default: the keys that are already pinned',
+  '--min-release <number>':
+    'the lowest release number to trust; this also forgets the pinned images, unless you give --image',
+  '--without-release-key': 'forget the pinned release keys',
   '--jwks <file>': "read the cluster's signing keys from a file, if kubectl cannot reach the cluster",
   '--issuer <url>': "with --jwks: the issuer of the cluster's ServiceAccount tokens",
   '--namespace <name>': "with --jwks: the service's namespace; default: letterlock-system",
@@ -41,12 +47,13 @@ export const trustClusterCommand = defineCommand({
     '"letterlock unseal" then verifies each server\'s token before it gives your share, and checks the pod, its ' +
     'image and its log with kubectl.\n\n' +
     'If you reach the service at an address, pin it first, with "letterlock trust add". Run this command again when the cluster rotates its ' +
-    'signing keys, or when the service gets a new image.',
+    'signing keys, or when the service gets a new image that no pinned release key has signed.',
   options,
   examples: {
     'letterlock trust cluster': "pin kubectl's current cluster, and prompt to accept the running images",
     [`letterlock trust cluster --context prod --image sha256:${'0a'.repeat(32)}`]:
       "pin the cluster's signing keys and the server's image digest, without a prompt",
+    'letterlock trust cluster --release-key FINGERPRINT': 'also trust every release that this key signs',
     'letterlock trust cluster --jwks keys.json --issuer https://kubernetes.default.svc.cluster.local':
       'pin keys that someone with cluster access saved from "kubectl get --raw /openid/v1/jwks"',
   },
@@ -66,6 +73,12 @@ export const trustClusterCommand = defineCommand({
       ? await context.progress('Reading the cluster', readCluster(createKubectl(flags)))
       : readFactsFromFile(flags.jwks, flags);
     const { cluster: before } = context.knownServers.installation(fingerprint);
+    const policy = chooseReleasePolicy(
+      flags,
+      before?.releaseKeys && { keys: before.releaseKeys, minNumber: before.minRelease ?? 1 },
+    );
+    // Pinned images have no number, so they would stay trusted however high the lowest number is.
+    const retained = flags.minRelease === undefined ? (before?.images ?? []) : [];
     const keys = translateProblem(
       () => readClusterKeys(facts.jwks).map(({ jwk }) => jwk),
       () =>
@@ -89,7 +102,11 @@ export const trustClusterCommand = defineCommand({
       keys,
       namespace: facts.namespace,
       serviceAccount: facts.serviceAccount,
-      images: images === undefined ? await acceptImages(context, facts, before?.images ?? []) : [...new Set(images)],
+      images:
+        images === undefined
+          ? await acceptImages(context, listUnsignedImages(facts, policy), retained)
+          : [...new Set(images)],
+      ...(policy === undefined ? {} : { releaseKeys: policy.keys, minRelease: policy.minNumber }),
       isReachable,
       ...(kubeconfig === undefined ? {} : { kubeconfig }),
       ...(chosen === undefined ? {} : { context: chosen }),
@@ -154,6 +171,18 @@ function requireSameCluster(before: ClusterPin, facts: ClusterFacts, keys: Clust
 
 const fieldLabels = { issuer: 'issuer', namespace: 'namespace', serviceAccount: 'ServiceAccount' } as const;
 
+/** Lists the running images that are in no trusted release, and must therefore be pinned by digest. */
+function listUnsignedImages(
+  { images, releases = [] }: ClusterFacts,
+  policy: ReleasePolicy | undefined,
+): readonly string[] {
+  if (policy === undefined) return images;
+  const unsigned = releases.filter(
+    ({ image, release }) => !verifyReleaseImage(release, policy, 'server', image).isAccepted,
+  );
+  return [...new Set(unsigned.map(({ image }) => image))];
+}
+
 /**
  * Returns the digests of the server images to pin. If every image that the servers now run is already pinned, the
  * pinned list is returned unchanged. Otherwise the user is asked to accept the running images, which then replace the
@@ -162,7 +191,7 @@ const fieldLabels = { issuer: 'issuer', namespace: 'namespace', serviceAccount: 
  */
 async function acceptImages(
   context: Context,
-  { images }: ClusterFacts,
+  images: readonly string[],
   before: readonly string[],
 ): Promise<readonly string[]> {
   if (images.every((image) => before.includes(image))) return before;
@@ -180,12 +209,19 @@ async function acceptImages(
 }
 
 export function formatClusterRows(cluster: ClusterPin): readonly Row[] {
-  const { issuer, keys, namespace, serviceAccount, images, isReachable } = cluster;
+  const { issuer, keys, namespace, serviceAccount, images, releaseKeys, minRelease = 1, isReachable } = cluster;
+  const noImage = releaseKeys === undefined ? 'none is pinned, so "unseal" accepts any image' : 'only signed releases';
   return [
     ['cluster', issuer],
     ['signing key', keys.map(({ kid = '' }) => kid)],
     ['runs as', `${namespace}/${serviceAccount}`],
-    ['image', images.length === 0 ? 'none is pinned, so "unseal" accepts any image' : images],
+    ['image', images.length === 0 ? noImage : images],
+    ...(releaseKeys === undefined
+      ? []
+      : ([
+          ['release key', releaseKeys],
+          ['lowest release', String(minRelease)],
+        ] as const)),
     [
       'at an unseal',
       isReachable
