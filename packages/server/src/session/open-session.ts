@@ -14,6 +14,7 @@ import { runOwnStartClaim } from '../replicas/claim-own-start.ts';
 import type { KubernetesPorts } from './kubernetes-ports.ts';
 import { openWorkloads, type OpenWorkloadsOptions } from './open-workloads.ts';
 import { runInitialState } from './initial-state.ts';
+import { runKeyRotation } from './run-key-rotation.ts';
 import { runSweeper } from './run-sweeper.ts';
 import { createServices, type ServicesOptions } from './session-services.ts';
 
@@ -62,6 +63,7 @@ export function openSession(keys: Unsealed, server: ServerProcess): Session {
   const initial = runInitialState({ config, store, barrier, log, ...services });
   track(initial.stop);
   track(runSweeper({ session: services, installation, metrics, log }));
+  track(runKeyRotation(keys, { installation, store, clock, log, trustDomain: config.trustDomain }));
   if (config.peers.length > 0) track(runOwnStartClaim({ installation, log }));
   components.use(server.audit.open(keys));
   void server.clockMonitor.check();
