@@ -16,6 +16,7 @@ export * from './store/testing/journal-store.ts';
 export * from './store/testing/store-contract.ts';
 export * from './seal/testing/attestor-contract.ts';
 export * from './seal/testing/fake-attestor.ts';
+export * from './seal/testing/quorum-world.ts';
 export * from './seal/testing/seal-world.ts';
 export { RegistryFixture } from './identities/testing/registry-fixture.ts';
 export {
