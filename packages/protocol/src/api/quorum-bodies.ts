@@ -1,6 +1,6 @@
 /**
  * Defines the bodies of the routes with which admins follow and complete a change of the admins
- * (docs/protocol.md#82-changing-the-admins).
+ * (docs/protocol.md#83-changing-the-admins).
  * @module
  */
 import {

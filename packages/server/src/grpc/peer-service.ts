@@ -46,7 +46,10 @@ export function createPeerService(options: PeerServiceOptions): GrpcService {
       const received: ReceivedFacts = { requestId, channel: { listener: 'peer' } };
       await options.checkStore();
       const response = await installation.unsealPeer(request, caller.thumbprint, received);
-      log.warn({ requestId }, 'Unsealed another replica');
+      if (request.change === undefined) {
+        log.warn({ requestId }, 'Unsealed another replica');
+        options.unsealed();
+      } else log.info({ requestId }, 'Sent the keys of the pending change of the admins to another replica');
       return encodeDocument(canonicalBytes({ ...response }));
     };
     const finish = async (call: ServerUnaryCall<Buffer, Buffer>, done: sendUnaryData<Buffer>): Promise<void> => {
@@ -54,7 +57,6 @@ export function createPeerService(options: PeerServiceOptions): GrpcService {
       let response: Buffer;
       try {
         response = await handle(call, requestId);
-        options.unsealed();
       } catch (error) {
         const problem = toProblem(error);
         const { code, reason } = problem;

@@ -1,5 +1,5 @@
 /**
- * Changes the admins of a running installation (docs/protocol.md#82-changing-the-admins). A change has four steps:
+ * Changes the admins of a running installation (docs/protocol.md#83-changing-the-admins). A change has four steps:
  * 1. A quorum approves it, and a replica creates the next master key, shares and keyring.
  * 2. Every admin of the new set checks their share. Meanwhile, the replicas pass the new keys to each other.
  * 3. A replica commits the change in one transaction, and all replicas switch to the new keys.

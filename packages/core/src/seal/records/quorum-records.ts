@@ -1,5 +1,5 @@
 /**
- * Defines the records of a change of the admins (docs/protocol.md#82-changing-the-admins). All of them are encrypted,
+ * Defines the records of a change of the admins (docs/protocol.md#83-changing-the-admins). All of them are encrypted,
  * and servers of earlier releases ignore them.
  * @module
  */

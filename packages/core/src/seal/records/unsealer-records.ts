@@ -1,5 +1,5 @@
 /**
- * Defines the records that say who may unseal alone, and when (docs/protocol.md#83-unsealers).
+ * Defines the records that say who may unseal alone, and when (docs/protocol.md#84-unsealers).
  * @mutated
  * @module
  */

@@ -1,6 +1,6 @@
 /**
  * Manages unsealers: processes that a quorum has authorised to unseal alone, and that have no other permissions
- * (docs/protocol.md#83-unsealers).
+ * (docs/protocol.md#84-unsealers).
  * @module
  */
 import {
