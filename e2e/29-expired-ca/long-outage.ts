@@ -25,7 +25,7 @@ export async function backdateClockRecord(world: World, seconds: number): Promis
         'content-type': 'application/grpc',
         te: 'trailers',
       });
-      call.end(encodePut(Buffer.from('letterlock/sys/clock'), record)).resume();
+      call.end(encodePut(Buffer.from('letterlock/r/sys/clock'), record)).resume();
       const [trailers] = (await once(call, 'trailers')) as [Readonly<Record<string, string>>];
       if (trailers['grpc-status'] !== '0') throw new Error(`etcd refused the write: ${trailers['grpc-message']}`);
     } finally {
