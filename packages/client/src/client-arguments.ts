@@ -6,6 +6,7 @@
  */
 import type { ExplainRequest } from '@letterlock/protocol';
 import type { GrantsOptions } from './admin/list-grants.ts';
+import type { CheckNextShareOptions } from './admin/quorum.ts';
 import type { GiveShareOptions, InitialiseOptions } from './admin/unseal.ts';
 import * as kinds from './arguments/argument-kinds.ts';
 import type { Signature } from './arguments/check-arguments.ts';
@@ -226,6 +227,15 @@ export const methods = {
     options: options<GiveShareOptions>({ ...callMembers, pin: kinds.acceptedShare, boot: kinds.expectedBoot }),
   },
   checkShare: { options: optional(options({ ...callMembers, pin: optional(kinds.sharePin) })) },
+  quorumStatus: { options: callOptions },
+  checkNextShare: {
+    options: options<CheckNextShareOptions>({
+      ...callMembers,
+      change: kinds.chosenId,
+      pin: optional(kinds.sharePin),
+      beforeConfirm: optional(kinds.callback),
+    }),
+  },
   initialise: {
     options: options<InitialiseOptions>({ ...callMembers, boot: kinds.hash, admins: kinds.certificates, k: count }),
   },

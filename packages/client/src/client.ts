@@ -43,6 +43,7 @@ import { sendRequest, type RouteResponse, type DocumentRoute, type RouteRequest 
 import type { Session } from './session/session.ts';
 import { fetchState, type State } from './session/inspect-server.ts';
 import { clientOptions, methods, verifyKeysetSignature } from './client-arguments.ts';
+import * as quorum from './admin/quorum.ts';
 import * as unsealing from './admin/unseal.ts';
 import {
   fetchWrapStatus,
@@ -590,6 +591,26 @@ export class LetterlockClient implements Disposable {
     options: CallOptions & { readonly pin?: unsealing.SharePin | undefined } = {},
   ): Promise<unsealing.SharePin> {
     return unsealing.checkShare(this.#session, options.pin, new Deadline(options));
+  }
+
+  /**
+   * Returns the admins and unsealers that are in force, and the pending change of the admins if there is one. The
+   * identity must be an admin, an admin of the pending change, or an unsealer.
+   * @throws LetterlockError 'sealed', or 'not_found' if the service is too old to change its admins.
+   */
+  async quorumStatus(options?: CallOptions): Promise<quorum.QuorumStatus> {
+    return quorum.quorumStatus(this.#session, new Deadline(options));
+  }
+
+  /**
+   * Decrypts this admin's share of a pending change, and proves to the service that the admin can decrypt it. The change
+   * takes effect a few seconds after every admin of the new set has done so.
+   * @returns The record of the new share, and the fingerprint that the service will have after the change.
+   * @throws ProblemError 'not_found' if the change is not pending, or 'denied' if the identity is not among its admins.
+   * @throws IntegrityError if the share cannot be decrypted or does not match `options.pin`.
+   */
+  async checkNextShare(options: quorum.CheckNextShareOptions): Promise<quorum.CheckedNextShare> {
+    return quorum.checkNextShare(this.#session, options);
   }
 
   /**

@@ -126,6 +126,7 @@ export {
 } from './bindings/encrypt-binding-secret.ts';
 export type { FirstContact, TrustPolicy } from './trust/trust.ts';
 export type { GiveShareOptions, InitialiseOptions, ShareOutcome, SharePin, UnsealStatus } from './admin/unseal.ts';
+export type { CheckedNextShare, CheckNextShareOptions, NextShare, QuorumStatus } from './admin/quorum.ts';
 export {
   checkReaderProof,
   type ReaderProof,

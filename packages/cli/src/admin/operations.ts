@@ -3,7 +3,7 @@
  * signature to it.
  * @module
  */
-import type { RunningOperation } from '@letterlock/client';
+import type { OperationOutcome, RunningOperation } from '@letterlock/client';
 import { readOperation } from '@letterlock/crypto';
 import { lifetimes, limits, type OperationArguments } from '@letterlock/protocol';
 import { existsSync } from 'node:fs';
@@ -82,10 +82,49 @@ export async function signWithQuorum<N extends RunningOperation>(
   { name, args, rows }: Operation<N>,
 ): Promise<void> {
   const file = requireOption(options.file, '--file', "the file that collects the admins' signatures");
-  const expiresInSeconds = parseLifetime(options.for ?? '24h', '--for', lifetimes.operationMaximum);
+  const signatures = openSignatureFile(file, options.for);
+  using connected = await connectAsAdmin(context, options);
+  const { outcome } = await addSignature(context, connected, signatures, { name, args });
+  context.output.result(
+    { op: name, ...args, file, ...outcome },
+    outcome.isDone
+      ? rows
+      : [
+          ['waiting', `${outcome.have} of ${outcome.k} signatures`],
+          ['next', `give ${file} to another admin, who runs the same command with it`],
+        ],
+  );
+}
+
+/** A signature file, and the lifetime of the operation if this admin is the first to sign. */
+export interface SignatureFile {
+  readonly file: string;
+  readonly before: readonly string[];
+  readonly expiresInSeconds: number;
+}
+
+/**
+ * Reads the signature file if it exists.
+ * @param lifetime - The value of --for.
+ * @throws A usage error if the lifetime or the file is invalid, or if the file cannot be written.
+ */
+export function openSignatureFile(file: string, lifetime = '24h'): SignatureFile {
+  const expiresInSeconds = parseLifetime(lifetime, '--for', lifetimes.operationMaximum);
   const before = existsSync(file) ? readSignatures(file) : [];
   checkTarget(file, true);
-  using connected = await connectAsAdmin(context, options);
+  return { file, before, expiresInSeconds };
+}
+
+/**
+ * Adds this admin's signature to a signature file, and sends all of its signatures to the service.
+ * @returns The service's response, and the ids of the signers.
+ */
+export async function addSignature<N extends RunningOperation>(
+  context: Context,
+  connected: Connected,
+  { file, before, expiresInSeconds }: SignatureFile,
+  { name, args }: Omit<Operation<N>, 'rows'>,
+): Promise<{ readonly outcome: OperationOutcome; readonly signers: readonly string[] }> {
   const { client, identity } = connected;
   const { signal } = context;
   const [first] = before;
@@ -105,15 +144,7 @@ export async function signWithQuorum<N extends RunningOperation>(
   // command again, it then resends the same signed operation from the file, instead of signing a new operation.
   writeFileAtomically(file, `${signed.join('\n')}\n`, { isReplacing: true, mode: 0o644 });
   const outcome = await context.progress('Sending', client.submitOperations(signed, { signal }));
-  context.output.result(
-    { op: name, ...args, file, ...outcome },
-    outcome.isDone
-      ? rows
-      : [
-          ['waiting', `${outcome.have} of ${outcome.k} signatures`],
-          ['next', `give ${file} to another admin, who runs the same command with it`],
-        ],
-  );
+  return { outcome, signers: signed.flatMap((jws) => findSigner(jws) ?? []) };
 }
 
 function readSignatures(file: string): readonly string[] {

@@ -7,8 +7,9 @@
 import type { ServerInspection } from '@letterlock/client';
 import { CommandError } from '../errors/exit-status.ts';
 import type { Context } from '../program/context.ts';
-import { hasFingerprint, type KnownServer } from '../state/known-servers.ts';
+import { hasFingerprint } from '../state/known-servers.ts';
 import { storeOrWarn } from '../state/own-folder.ts';
+import { movePin } from './move-pin.ts';
 
 /**
  * Returns the fingerprint to trust for a pinned service, given the fingerprint that a server reports.
@@ -41,18 +42,14 @@ export function followRotation(
 }
 
 /** Makes the next or a former fingerprint of a pinned service its current one. All other pins stay. */
-export function adoptFingerprint({ knownServers, output }: Context, fingerprint: string): void {
-  const own = Object.values(knownServers.all()).filter((server) => hasFingerprint(server, fingerprint));
-  if (own.every((server) => server.fingerprint === fingerprint)) return;
-  const adopt = (server: KnownServer): KnownServer => {
-    if (server.fingerprint === fingerprint) return server;
-    const { nextFingerprint: _, formerFingerprints = [], ...rest } = server;
-    const former = [...formerFingerprints, server.fingerprint].filter((each) => each !== fingerprint);
-    return { ...rest, fingerprint, formerFingerprints: former };
-  };
+export function adoptFingerprint(context: Context, fingerprint: string): void {
+  const outdated = Object.values(context.knownServers.all()).find(
+    (server) => server.fingerprint !== fingerprint && hasFingerprint(server, fingerprint),
+  );
+  if (outdated === undefined) return;
   storeOrWarn(
-    (text) => output.warn(text),
+    (text) => context.output.warn(text),
     'Could not pin the service’s new fingerprint, so this machine still trusts the former one',
-    () => knownServers.changeAll(fingerprint, adopt),
+    () => movePin(context, { from: outdated.fingerprint, to: fingerprint }),
   );
 }

@@ -14,5 +14,9 @@ export function movePin(
   // The pin changes last, so that the user can repeat an interrupted command.
   knownSecrets.copyService(from, to);
   knownBindings.copyService(from, to);
-  knownServers.changeAll(from, (server) => ({ ...server, fingerprint: to }));
+  knownServers.changeAll(from, ({ nextFingerprint: _, formerFingerprints = [], ...server }) => ({
+    ...server,
+    fingerprint: to,
+    formerFingerprints: [...formerFingerprints, server.fingerprint].filter((each) => each !== to),
+  }));
 }

@@ -41,7 +41,11 @@ export function setChosenOptions(options: ChosenOptions): void {
  * @param overrides - Options to use instead of those of the running command.
  */
 export function suggest(command: string, overrides: ChosenOptions = {}): string {
-  const { profile, address = [], dial = [], key, trust, isKubectlPlugin, ...cluster } = { ...chosen, ...overrides };
+  return formatCommand(command, { ...chosen, ...overrides });
+}
+
+function formatCommand(command: string, options: ChosenOptions): string {
+  const { profile, address = [], dial = [], key, trust, isKubectlPlugin, ...cluster } = options;
   // Do not repeat --trust in a `trust` command. The option would skip the fingerprint comparison that the message asks
   // the user to make.
   const isAboutPins = command.startsWith('trust ');
@@ -56,6 +60,17 @@ export function suggest(command: string, overrides: ChosenOptions = {}): string 
     ...(isAboutPins ? [] : formatOption('--key', key, isReusablePath, 'KEY')),
     ...(isForAdmins ? formatClusterOptions(cluster) : []),
   ].join(' ');
+}
+
+/**
+ * Returns a command for another admin to run. It repeats the service's address, but none of the options that belong to
+ * this machine.
+ * @param fingerprint - The service's fingerprint, for an admin who may not have pinned it yet.
+ */
+export function suggestToAdmin(command: string, fingerprint?: string): string {
+  const { address = [], isKubectlPlugin = false } = chosen;
+  const trust = fingerprint === undefined ? {} : { trust: fingerprint };
+  return `${formatCommand(command, { address, isKubectlPlugin, ...trust })} --key KEY`;
 }
 
 /** Returns a `kubectl` command for the cluster that the running command uses. */

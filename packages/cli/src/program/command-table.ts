@@ -23,7 +23,7 @@ const commandGroups: Readonly<Record<string, string>> = {
   share: 'Check your share of the master key (admins only)',
   image: 'Inspect container images',
   release: 'Sign and verify releases, so that upgrades need no admins',
-  quorum: 'Change settings that need a quorum of admins',
+  quorum: 'Change the admins, and other settings that need a quorum of admins',
 };
 
 /** All commands, keyed by name and grouped under the headings that `letterlock --help` shows. */
@@ -310,6 +310,22 @@ const commandTable: CommandTable = {
     'share check': {
       summary: 'Check that you can decrypt your share of the master key, and save its hash',
       load: async () => (await import('../commands/admin/share-check.ts')).shareCheckCommand,
+    },
+    'quorum status': {
+      summary: 'Show the admins and unsealers, and any pending change',
+      load: async () => (await import('../commands/admin/quorum-members.ts')).quorumStatusCommand,
+    },
+    'quorum change': {
+      summary: 'Add or remove admins, remove an unsealer, or change the threshold',
+      load: async () => (await import('../commands/admin/quorum-change.ts')).quorumChangeCommand,
+    },
+    'quorum cancel': {
+      summary: 'Withdraw a pending change of the admins',
+      load: async () => (await import('../commands/admin/quorum-members.ts')).quorumCancelCommand,
+    },
+    'quorum add-unsealer': {
+      summary: 'Allow an unsealer to unseal the service alone',
+      load: async () => (await import('../commands/admin/quorum-members.ts')).quorumAddUnsealerCommand,
     },
     'quorum images': {
       summary: 'Set which server images are allowed to be unsealed automatically',

@@ -18,6 +18,7 @@ const repeatable: Readonly<Partial<Record<RouteName, true>>> = {
   wrap: true,
   open: true,
   acknowledge: true,
+  checkNextShare: true,
   // Safe to repeat: enrolling the same public key again only issues a new certificate.
   enrol: true,
   // Safe to repeat: registering the same key for the same pod again only renews the ten-minute registration.

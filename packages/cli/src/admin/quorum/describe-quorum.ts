@@ -1,0 +1,126 @@
+/** Formats the admins, a pending change, and the steps and risks that follow from a change. @module */
+import type { QuorumStatus } from '@letterlock/client';
+import { importVerifyingKey } from '@letterlock/crypto';
+import type { PendingChange, QuorumMember } from '@letterlock/protocol';
+import { suggestToAdmin } from '../../errors/suggested-commands.ts';
+import type { Result, Row } from '../../terminal/output.ts';
+import type { Members } from './plan-change.ts';
+
+export function formatMember({ id, name }: QuorumMember): string {
+  return name === undefined ? id : `${name} (${id})`;
+}
+
+/** Lists the names of the members with the given ids, for a line that follows the full list of members. */
+export function formatNames(members: readonly QuorumMember[], ids: readonly string[]): string {
+  return ids.map((id) => members.find((member) => member.id === id)?.name ?? id).join(', ') || 'nobody';
+}
+
+/** Returns rows for the admins and unsealers that are in force. */
+export function formatMemberRows({ admins, unsealers, k }: Members): readonly Row[] {
+  return [
+    ['threshold', `${k} of ${admins.length}`],
+    ['admin', admins.map(formatMember)],
+    ['unsealer', unsealers.map(formatMember)],
+  ];
+}
+
+/** Returns rows that show the old and the new set, with a mark on each member who leaves or joins. */
+export function formatChangeRows(before: Members, after: Members): readonly Row[] {
+  const mark = (members: readonly QuorumMember[], others: readonly QuorumMember[], word: string): readonly string[] =>
+    members.map((member) => `${formatMember(member)}${others.some(({ id }) => id === member.id) ? '' : `  ${word}`}`);
+  return [
+    ['old threshold', `${before.k} of ${before.admins.length}`],
+    ['old admin', mark(before.admins, after.admins, 'REMOVED')],
+    ['old unsealer', mark(before.unsealers, after.unsealers, 'REMOVED')],
+    ['new threshold', `${after.k} of ${after.admins.length}`],
+    ['new admin', mark(after.admins, before.admins, 'ADDED')],
+    ['new unsealer', after.unsealers.map(formatMember)],
+  ];
+}
+
+/** Returns the fingerprint that the service will have after a change, or undefined if it stays the same. */
+export function findNextFingerprint({ sik }: PendingChange, fingerprint: string): string | undefined {
+  const { thumbprint } = importVerifyingKey(sik);
+  return thumbprint === fingerprint ? undefined : thumbprint;
+}
+
+/** Lists the ids of the admins who must still check their new shares. */
+export function listUnchecked({ admins, checked }: PendingChange): readonly string[] {
+  return admins.map(({ id }) => id).filter((id) => !checked.includes(id));
+}
+
+/** Returns rows that say who approved a pending change, who has checked their share, and what must happen next. */
+export function formatProgressRows(status: QuorumStatus, change: PendingChange, fingerprint: string): readonly Row[] {
+  const unchecked = listUnchecked(change);
+  const next =
+    unchecked.length === 0
+      ? 'every admin has checked their share, so the change takes effect within seconds'
+      : `the old admins stay in force until ${formatNames(change.admins, unchecked)} ${unchecked.length === 1 ? 'has' : 'have each'} run: ${suggestToAdmin('share check', fingerprint)}`;
+  return [
+    ['new fingerprint', findNextFingerprint(change, fingerprint)],
+    ['signed by', formatNames(status.admins, change.signers)],
+    ['checked by', formatNames(change.admins, change.checked)],
+    ['next', change.held ? next : lostChangeAdvice],
+  ];
+}
+
+/** The advice for a pending change whose keys no replica has. */
+export const lostChangeAdvice =
+  'no reachable server has the keys of this change, which are lost when all servers restart or are sealed; the old admins stay in force, and a quorum of them must run the change again with --replace';
+
+/** Converts the quorum's status for JSON output, without the encrypted share and the attestation. */
+export function toQuorumResult({ gen, k, admins, unsealers, rotating, change }: QuorumStatus): Result {
+  return {
+    generation: gen,
+    threshold: k,
+    admins,
+    unsealers,
+    isRotating: rotating === true,
+    change: change && {
+      id: change.id,
+      at: change.at,
+      generation: change.gen,
+      threshold: change.k,
+      admins: change.admins,
+      unsealers: change.unsealers,
+      signers: change.signers,
+      checked: change.checked,
+      fingerprint: importVerifyingKey(change.sik).thumbprint,
+      isLost: !change.held,
+    },
+  };
+}
+
+/** Returns the sentences that every signer of a change must see. */
+export function describeRisks({ admins, k }: Members, rotatesInstanceKey: boolean): readonly string[] {
+  return [
+    'The old shares open nothing that is written after the change, but they still open every backup from before it.',
+    rotatesInstanceKey
+      ? 'The instance key is rotated too, so the service gets a new fingerprint. Every client, keeper and unsealer refuses the service until you pin that fingerprint. Admins who check their new shares pin it automatically.'
+      : 'Old shares plus an old backup still yield the instance key, with which an attacker can impersonate the service. --rotate-instance-key replaces that key too, after which every client must pin the service again.',
+    ...(k === admins.length && k > 1
+      ? ['Unsealing will need every admin, so one lost key would lose all data.']
+      : k === 1 && admins.length > 1
+        ? ['With a threshold of 1, any one admin key plus a backup opens the store.']
+        : []),
+  ];
+}
+
+/** Returns rows with the steps that remain once a change is in force. */
+export function formatFollowUpRows(newFingerprint: string | undefined): readonly Row[] {
+  return [
+    [
+      'then',
+      [
+        `every other admin records the change on their machine, which then refuses an older store: ${suggestToAdmin('quorum status')}`,
+        'if you use SecretEnvelopes, fetch the public key file again with "letterlock envelope key", and then destroy the old generation with "letterlock envelope retire-key"; old shares plus an old backup open every envelope for the old key, even a new one',
+        'take a new backup, because restoring an earlier one brings back the old admins',
+        ...(newFingerprint === undefined
+          ? []
+          : [
+              `give the new fingerprint to every user, keeper and unsealer; users run: letterlock trust add --replace --trust ${newFingerprint}`,
+            ]),
+      ],
+    ],
+  ];
+}
