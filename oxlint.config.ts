@@ -60,7 +60,7 @@ const serverComponents: Readonly<Record<string, Layer>> = {
   },
   config: { modules: [...serverBase, crypto, 'yaml'], folders: ['audit', 'process'] },
   tls: { modules: [...serverBase, crypto], folders: ['config', 'listeners', 'process'], types: ['pino'] },
-  etcd: { modules: [...serverBase, 'etcd3', 'cockatiel'], types: ['pino'] },
+  etcd: { modules: [...serverBase, 'node:tls', 'etcd3', 'cockatiel'], types: ['pino'] },
   store: { modules: serverBase, folders: ['etcd', 'process', 'tls'], types: ['config', 'pino'] },
   audit: {
     modules: [...serverBase, 'node:http', 'node:https'],

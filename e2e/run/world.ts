@@ -12,6 +12,7 @@ import { isApiReady, waitUntil } from '../cluster/kubernetes.ts';
 import { runInside } from '../cluster/namespaces.ts';
 import { startDaemon, stopDaemon } from '../cluster/run-daemons.ts';
 import type { ToolOptions } from '../cluster/run-tool.ts';
+import { prepareVolumes } from '../cluster/volumes.ts';
 import { buildImage, readImageDigest, getImageVariable, type BuiltImages, type ImageName } from './build-image.ts';
 import { Nodes } from './nodes.ts';
 
@@ -177,6 +178,11 @@ export class World implements Disposable {
   /** The cluster's nodes, which steps can kill, disconnect and restore. */
   get nodes(): Nodes {
     return new Nodes(this.#requireOwnCluster());
+  }
+
+  /** Erases the volumes whose claims were deleted, so that they can be used again. Other clusters provision their own. */
+  recycleVolumes(): void {
+    if (this.#cluster !== undefined) prepareVolumes(this.#cluster);
   }
 
   /** Kills one of the cluster's programs, such as kube-apiserver. */

@@ -1,11 +1,11 @@
 import { describe, expect, test } from '@jest/globals';
-import { buildAlertRow } from './reference-alerts.ts';
+import { buildAlertRow, generateAlerts } from './reference-alerts.ts';
 
 const page = '# Running it\n\n## Seal and unseal: a drill\n\nAfter `Sealed`:\n\n## Other alerts\n\n`Other`\n';
 const annotations = {
   summary: '{{ $labels.instance }} is sealed',
   description: 'Unseal it',
-  guide: 'docs/how-to/operations.md#seal-and-unseal-a-drill',
+  guide: 'docs/how-to/runbook.md#seal-and-unseal-a-drill',
 };
 const rule = { alert: 'Sealed', labels: { severity: 'critical' }, annotations };
 
@@ -15,26 +15,29 @@ describe('buildAlertRow()', () => {
       '`Sealed`',
       'critical',
       '‹instance› is sealed',
-      'Unseal it',
-      '[Seal and unseal: a drill](../how-to/operations.md#seal-and-unseal-a-drill)',
+      '[Seal and unseal: a drill](../how-to/runbook.md#seal-and-unseal-a-drill)',
     ]);
   });
 
   test.each([
     { name: 'without a description', change: { description: undefined }, message: 'no description' },
     { name: 'without a guide', change: { guide: undefined }, message: 'no guide' },
+    { name: 'whose guide is another page', change: { guide: 'README.md#drill' }, message: 'not a section of' },
     {
       name: 'whose guide section does not exist',
-      change: { guide: 'docs/how-to/operations.md#drill' },
+      change: { guide: 'docs/how-to/runbook.md#drill' },
       message: 'section drill',
     },
   ])('refuses a rule $name', ({ change, message }) => {
     expect(() => buildAlertRow({ ...rule, annotations: { ...annotations, ...change } }, () => page)).toThrow(message);
   });
 
-  test('refuses a critical rule whose guide section does not mention the alert', () => {
+  test('refuses a rule whose guide section does not mention the alert', () => {
     const other = { ...rule, alert: 'Other' };
     expect(() => buildAlertRow(other, () => page)).toThrow('seal-and-unseal-a-drill does not name it');
-    expect(buildAlertRow({ ...other, labels: { severity: 'warning' } }, () => page)).toContain('warning');
   });
+});
+
+test('every alert links to a section of the runbook that names it', () => {
+  expect(generateAlerts()).toContain('`EtcdMemberUnavailable`');
 });

@@ -6,6 +6,7 @@ import { buildAnchor } from '../lint/citations.ts';
 import { generatedNotice, table } from './markdown.ts';
 
 const root = join(import.meta.dirname, '../..');
+const runbook = 'docs/how-to/runbook.md';
 
 interface AlertRules {
   readonly groups: readonly { readonly rules: readonly AlertRule[] }[];
@@ -32,17 +33,17 @@ export function generateAlerts(): string {
 ${generatedNotice}
 
 This page lists the Prometheus alerts in [deploy/alerts.yaml](../../deploy/alerts.yaml). The chart installs them when you
-set \`prometheusRule.enabled\`. The last three columns show each alert's \`summary\`, \`description\` and \`guide\` annotations.
+set \`prometheusRule.enabled\`. Each alert links to its section of the [runbook](../how-to/runbook.md), which has the commands.
 To connect Letterlock to Prometheus, see [the monitoring guide](../how-to/monitoring.md).
 
-${table(['Alert', 'Severity', 'Summary', 'What to do', 'Guide'], rows)}
+${table(['Alert', 'Severity', 'Summary', 'Runbook'], rows)}
 `;
 }
 
 /**
  * Builds the table row for one alert rule.
  * @param read - Returns the text of a documentation page.
- * @throws Error if the rule has no description or valid guide link, or is critical and its guide does not mention it.
+ * @throws Error if the rule has no description, or does not link to a section of the runbook that names it.
  */
 export function buildAlertRow(
   { alert, labels, annotations }: AlertRule,
@@ -53,21 +54,16 @@ export function buildAlertRow(
     throw new Error(`Cannot list ${alert}: it has no description or no guide; add both annotations`);
   }
   const [path = '', section] = guide.split('#');
+  if (path !== runbook) throw new Error(`Cannot list ${alert}: its guide is not a section of ${runbook}`);
   // Each match is a heading with its text, up to the next heading.
   const sections = [...read(path).matchAll(/^#+ (.+)$(?:\n(?!#+ ).*)*/gm)];
-  const found = section === undefined ? sections[0] : sections.find(([, text]) => buildAnchor(text!) === section);
+  const found = sections.find(([, text]) => buildAnchor(text!) === section);
   if (found === undefined) throw new Error(`Cannot list ${alert}: ${path} has no section ${section}`);
   const [body, heading] = found;
-  if (labels.severity === 'critical' && !body.includes(`\`${alert}\``)) {
-    throw new Error(`Cannot list ${alert}: it is critical, and the section ${section} does not name it`);
+  if (!body.includes(`\`${alert}\``)) {
+    throw new Error(`Cannot list ${alert}: the section ${section} does not name it`);
   }
-  return [
-    `\`${alert}\``,
-    labels.severity,
-    replaceTemplates(summary),
-    description,
-    `[${heading}](${guide.replace('docs/', '../')})`,
-  ];
+  return [`\`${alert}\``, labels.severity, replaceTemplates(summary), `[${heading}](${guide.replace('docs/', '../')})`];
 }
 
 function replaceTemplates(text: string): string {

@@ -1,6 +1,7 @@
 # Prometheus alert rules for the metrics of Letterlock's health listener and of etcd.
 # Scrape each replica separately, not through the Service, because most rules describe one process.
-# Each alert says what to do and links to a guide. A test checks that every metric used here is really exported.
+# Each alert says what to do and links to its section of the runbook.
+# A test checks that every metric used here is really exported.
 groups:
   - name: letterlock
     rules:
@@ -13,7 +14,7 @@ groups:
           description: >-
             Clients may already be affected. Check that a replica is running, and that Prometheus can reach the port on
             which the replica serves /metrics
-          guide: docs/how-to/monitoring.md#check-health-and-readiness
+          guide: docs/how-to/runbook.md#prometheus-sees-no-server
       - alert: LetterlockSealed
         expr: letterlock_seal_state{state="sealed"} == 1
         for: 1m
@@ -23,7 +24,7 @@ groups:
           description: >-
             Either the server process restarted, or an admin sealed the service. If an admin sealed the service, ask
             them why before you unseal. To unseal, a quorum of admins must each run "letterlock unseal"
-          guide: docs/how-to/monitoring.md#a-sealed-replica
+          guide: docs/how-to/runbook.md#the-servers-are-sealed
       - alert: LetterlockUninitialised
         expr: letterlock_seal_state{state="uninitialised"} == 1
         for: 15m
@@ -33,7 +34,7 @@ groups:
           description: >-
             The replica's store is empty. If you expected data, do not initialise the service: check that the replica
             uses the right store and etcd prefix. For a new installation, an admin runs "letterlock init"
-          guide: docs/how-to/install-on-kubernetes.md#a-durable-installation
+          guide: docs/how-to/runbook.md#the-service-is-not-initialised
       - alert: LetterlockInstallation
         expr: letterlock_unready{reason="installation"} == 1
         labels: { severity: critical }
@@ -42,7 +43,7 @@ groups:
           description: >-
             The keyring (the service's encrypted keys) is missing, corrupt or from another installation. Do not unseal.
             Someone may have tampered with the store. Find out who has write access to it, and then restore a snapshot
-          guide: docs/how-to/backup-and-restore.md#restore
+          guide: docs/how-to/runbook.md#the-store-was-tampered-with
       - alert: LetterlockStoreUnavailable
         expr: letterlock_unready{reason="store_unavailable"} == 1
         for: 30s
@@ -52,7 +53,7 @@ groups:
           description: >-
             Check etcd. Requests fail with 503, but no data is lost. Until this replica can reach the store again, it
             would not notice if an admin sealed the service through another replica
-          guide: docs/how-to/operations.md#etcd
+          guide: docs/how-to/runbook.md#etcd-has-no-quorum
       - alert: LetterlockStoreFull
         expr: increase(letterlock_store_failures_total{reason="store_full"}[5m]) > 0
         labels: { severity: critical }
@@ -61,7 +62,7 @@ groups:
           description: >-
             Wait five minutes, because the service tries to free space in etcd automatically. If that does not help,
             raise etcd.quotaBytes in the chart, or --quota-backend-bytes on an external etcd
-          guide: docs/how-to/operations.md#etcd
+          guide: docs/how-to/runbook.md#etcd-is-full
       - alert: LetterlockStoreDenied
         expr: increase(letterlock_store_failures_total{reason=~"store_denied|store_untrusted"}[5m]) > 0
         labels: { severity: critical }
@@ -70,7 +71,7 @@ groups:
           description: >-
             One of the certificates has expired, or was signed by a CA that the other side does not trust. Replace that
             certificate
-          guide: docs/how-to/operations.md#replace-the-certificate-for-etcd
+          guide: docs/how-to/runbook.md#a-certificate-for-etcd-has-expired-or-is-rejected
       - alert: LetterlockStoreSlow
         expr: histogram_quantile(0.99, sum by (instance, le) (rate(letterlock_store_call_duration_seconds_bucket[5m]))) > 0.5
         for: 10m
@@ -78,7 +79,7 @@ groups:
         annotations:
           summary: More than 1% of the store calls from {{ $labels.instance }} take over 500 ms
           description: The disk or network of etcd is slow. Check whether EtcdSlowDisk is also firing
-          guide: docs/how-to/operations.md#plan-capacity
+          guide: docs/how-to/runbook.md#etcd-is-slow
       - alert: LetterlockErrors
         expr: >-
           sum by (instance) (rate(letterlock_http_requests_total{status=~"5.."}[5m]))
@@ -88,7 +89,7 @@ groups:
         annotations:
           summary: '{{ $labels.instance }} fails more than 5% of requests with a server error'
           description: The log gives the reason for each error, under the request id that the client received
-          guide: docs/how-to/monitoring.md#the-log
+          guide: docs/how-to/runbook.md#requests-or-background-tasks-fail
       - alert: LetterlockSlow
         expr: histogram_quantile(0.99, sum by (instance, le) (rate(letterlock_http_request_duration_seconds_bucket{route="open"}[5m]))) > 1
         for: 10m
@@ -98,7 +99,7 @@ groups:
           description: >-
             The store is slow, or the server lacks CPU. Check whether LetterlockStoreSlow is also firing. If it is not,
             give the server more CPU, or add a replica in durable mode
-          guide: docs/how-to/operations.md#plan-capacity
+          guide: docs/how-to/runbook.md#a-server-is-slow-or-uses-too-much-memory
       - alert: LetterlockAuditBlocked
         expr: letterlock_unready{reason="audit_blocked"} == 1
         for: 1m
@@ -109,7 +110,7 @@ groups:
           description: >-
             The server does not send a secret to a reader until the audit record of that read is stored. Check that etcd
             is healthy and reachable
-          guide: docs/how-to/operations.md#etcd
+          guide: docs/how-to/runbook.md#etcd-has-no-quorum
       - alert: LetterlockAuditSinkFailing
         expr: letterlock_audit_sink_failing > 0
         for: 1m
@@ -121,7 +122,7 @@ groups:
             records). The server then sends the missed records automatically. In durable mode, the missed records are
             stored in etcd and survive a restart. In transient mode, a restart loses them, so repair the sink before you
             restart the server
-          guide: docs/how-to/audit-log.md#when-a-sink-fails
+          guide: docs/how-to/runbook.md#an-audit-sink-fails-or-falls-behind
       - alert: LetterlockAuditSinkSlow
         expr: letterlock_audit_sink_waiting > 5000
         for: 10m
@@ -131,7 +132,7 @@ groups:
           description: >-
             Audit records are being produced faster than the sink accepts them. Use a faster log collector, or configure
             fewer audit sinks
-          guide: docs/how-to/audit-log.md#configure-audit-sinks
+          guide: docs/how-to/runbook.md#an-audit-sink-fails-or-falls-behind
       - alert: LetterlockStoreRolledBack
         expr: letterlock_unready{reason="store_rolled_back"} == 1
         labels: { severity: critical }
@@ -140,7 +141,7 @@ groups:
           description: >-
             Someone has restored an older copy of the store, or is writing to the store directly. Find out who did this
             before you unseal the service
-          guide: docs/how-to/backup-and-restore.md#if-the-store-is-rolled-back
+          guide: docs/how-to/runbook.md#the-store-was-rolled-back
       - alert: LetterlockAuditUncovered
         expr: >-
           letterlock_audit_uncovered > 0
@@ -153,7 +154,7 @@ groups:
           description: >-
             Until a signed checkpoint covers the new audit records, tampering with those records cannot be detected. The
             log says why no checkpoint is being written
-          guide: docs/how-to/audit-log.md#monitor-the-audit-log
+          guide: docs/how-to/runbook.md#audit-records-have-no-checkpoint
       - alert: LetterlockDamagedRecords
         expr: increase(letterlock_damaged_records_total[1h]) > 0
         labels: { severity: critical }
@@ -162,7 +163,7 @@ groups:
           description: >-
             Encrypted records were changed, or were moved or copied to another path in the store. Treat this as an
             intrusion into the store
-          guide: docs/how-to/backup-and-restore.md#restore
+          guide: docs/how-to/runbook.md#the-store-was-tampered-with
       - alert: LetterlockSweeperFailing
         expr: increase(letterlock_sweep_failures_total[15m]) > 2
         labels: { severity: warning }
@@ -171,7 +172,7 @@ groups:
           description: >-
             The usual cause is that the store is unavailable, so check whether LetterlockStoreUnavailable is also
             firing. If it is not, the log gives the reason
-          guide: docs/how-to/monitoring.md#the-log
+          guide: docs/how-to/runbook.md#requests-or-background-tasks-fail
       - alert: LetterlockCaUnusable
         expr: letterlock_unready{reason="ca_unusable"} == 1
         for: 2m
@@ -191,7 +192,7 @@ groups:
           description: >-
             Compare the clocks of all replicas, and correct the wrong one. If this replica's clock is right, no action
             is needed: the replica trusts its clock again after a day without disagreement
-          guide: docs/how-to/operations.md#clocks
+          guide: docs/how-to/runbook.md#a-servers-clock-is-in-doubt
       - alert: LetterlockAdminRefused
         expr: increase(letterlock_refused_admins_total[15m]) > 0
         labels: { severity: warning }
@@ -200,7 +201,7 @@ groups:
           description: >-
             The log names the admin and the reason. Ask that admin whether they sent the request. If they did not, their
             key has been stolen
-          guide: docs/how-to/recover-from-lost-keys.md#stolen-keys
+          guide: docs/how-to/runbook.md#an-admins-request-was-refused
       - alert: LetterlockEnrolmentAlarm
         expr: increase(letterlock_enrolment_alarms_total[1h]) > 0
         labels: { severity: critical }
@@ -211,7 +212,7 @@ groups:
           description: >-
             The token may have been stolen. Delete the pod, and check who can read that pod's tokens or run commands in
             that pod
-          guide: docs/how-to/monitoring.md#a-stolen-enrolment-token
+          guide: docs/how-to/runbook.md#a-pods-token-was-stolen
       - alert: LetterlockGuardOpen
         expr: letterlock_guard_open == 1
         for: 5m
@@ -222,7 +223,7 @@ groups:
             The policy was deleted or changed, so users may be able to obtain the ServiceAccount tokens with which pods
             authenticate to Letterlock. Run "kubectl letterlock doctor" to list the missing policies, and reinstall the
             chart with policies.enabled
-          guide: docs/how-to/install-on-kubernetes.md#check-the-installation
+          guide: docs/how-to/runbook.md#an-admission-policy-does-not-work
       - alert: LetterlockPodsNotInjected
         expr: letterlock_pods_not_injected > 0
         for: 5m
@@ -233,7 +234,7 @@ groups:
             The webhook was not called when these pods were created. Find them by their NotInjected events ("kubectl get
             events -A"), and delete each one so that its controller recreates it. If a recreated pod also has no agent,
             the chart's webhook.namespaceSelector excludes that pod's namespace
-          guide: docs/reference/kubernetes-status.md#why-a-pod-waits
+          guide: docs/how-to/runbook.md#pods-have-no-agent
       - alert: LetterlockProofsRefused
         expr: increase(letterlock_failed_proofs_total[10m]) >= 20
         labels: { severity: warning }
@@ -242,7 +243,7 @@ groups:
           description: >-
             A client may have a revoked or wrong key; the log gives the reasons. The server rate-limits a client address
             after 20 rejected signatures in a minute
-          guide: docs/how-to/monitoring.md#the-log
+          guide: docs/how-to/runbook.md#many-signatures-are-rejected
       - alert: LetterlockWrapsBurned
         expr: increase(letterlock_wrap_transitions_total{transition="burned"}[1h]) > 0
         labels: { severity: info }
@@ -253,7 +254,7 @@ groups:
           description: >-
             Either the reader crashed, or someone else read the secret. Find the secret's id in the wrap.burn record of
             the audit trail, and notify the writer, who can get the details with "letterlock lookup"
-          guide: docs/how-to/audit-log.md#read-the-audit-log
+          guide: docs/how-to/runbook.md#a-one-time-secret-was-not-acknowledged
       - alert: LetterlockCertificateReload
         expr: increase(letterlock_certificate_reloads_total{outcome="failed"}[1h]) > 0
         labels: { severity: warning }
@@ -261,7 +262,7 @@ groups:
           summary: '{{ $labels.instance }} could not load its new certificate files, and is still using the old certificate'
           description: >-
             The log gives the error. Correct the new certificate files before the old certificate expires
-          guide: docs/how-to/monitoring.md#the-log
+          guide: docs/how-to/runbook.md#a-certificate-expires-soon
       # The service renews its own certificates halfway through their lifetime. This alert fires in the last quarter, or
       # in the last two weeks of a long-lived certificate.
       - alert: LetterlockCertificateExpires
@@ -273,11 +274,9 @@ groups:
         annotations:
           summary: The {{ $labels.use }} certificate of {{ $labels.instance }} expires soon, and has not been renewed
           description: >-
-            The "api" certificate is served to clients, "webhook" is served to the API server, and "store" is the client
-            certificate for etcd. If you supplied this certificate as files, replace the files. Otherwise, the service
-            should have renewed the certificate itself: the log says why renewal failed, and restarting the server
-            creates a new certificate
-          guide: docs/how-to/operations.md#replace-the-certificate-for-etcd
+            Replace a certificate that you supplied, or one for etcd. The service should have renewed any other
+            certificate itself, and the log says why renewal failed
+          guide: docs/how-to/runbook.md#a-certificate-expires-soon
       - alert: LetterlockMemory
         expr: process_resident_memory_bytes{job="letterlock"} > 400 * 1024 * 1024
         for: 15m
@@ -288,7 +287,7 @@ groups:
             With the chart's default memory limit, the server is killed when it reaches 512 MiB. Raise
             resources.limits.memory, or add a replica in durable mode. If usage stays high, report a bug, and include
             the number of identities and the sizes of your one-time secrets
-          guide: docs/how-to/operations.md#plan-capacity
+          guide: docs/how-to/runbook.md#a-server-is-slow-or-uses-too-much-memory
   - name: letterlock-etcd
     rules:
       - alert: EtcdNoLeader
@@ -299,18 +298,31 @@ groups:
           summary: The etcd member {{ $labels.instance }} has no leader
           description: >-
             The etcd member cannot reach the other members, or most members are down. Try to restart the failed members
-            first. Restore a snapshot only if most members have lost their disks
-          guide: docs/how-to/backup-and-restore.md#restore
+            first. Do not delete any member's volume
+          guide: docs/how-to/runbook.md#etcd-has-no-quorum
+      # The servers report the next two conditions, so they also cover an external etcd that Prometheus does not scrape.
+      - alert: EtcdMemberUnavailable
+        expr: min by (member) (letterlock_store_member_up) == 0
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: The etcd member {{ $labels.member }} does not serve requests
+          description: >-
+            One more failure may stop etcd. A bundled member with an empty volume rejoins by itself; run "kubectl
+            letterlock doctor" to see why this one has not
+          guide: docs/how-to/runbook.md#an-etcd-member-is-unavailable
       - alert: EtcdSpace
-        expr: etcd_mvcc_db_total_size_in_bytes / etcd_server_quota_backend_bytes > 0.8
+        expr: >-
+          etcd_mvcc_db_total_size_in_bytes / etcd_server_quota_backend_bytes > 0.8
+          or max(letterlock_store_bytes / letterlock_store_quota_bytes) > 0.8
         for: 10m
         labels: { severity: warning }
         annotations:
-          summary: The etcd database on {{ $labels.instance }} has used 80% of its quota
+          summary: etcd's database has used 80% of its quota
           description: >-
             Raise the quota now, because etcd refuses writes once the quota is used up. Set etcd.quotaBytes in the
             chart, or --quota-backend-bytes on an external etcd
-          guide: docs/how-to/operations.md#plan-capacity
+          guide: docs/how-to/runbook.md#etcd-is-full
       - alert: EtcdSlowDisk
         expr: histogram_quantile(0.99, sum by (instance, le) (rate(etcd_disk_wal_fsync_duration_seconds_bucket[5m]))) > 0.1
         for: 10m
@@ -318,4 +330,4 @@ groups:
         annotations:
           summary: More than 1% of etcd's disk writes on {{ $labels.instance }} take over 100 ms
           description: Move this etcd member to a faster disk
-          guide: docs/how-to/operations.md#plan-capacity
+          guide: docs/how-to/runbook.md#etcd-is-slow

@@ -2,6 +2,7 @@
 export * from './kubernetes/agent-contract.ts';
 export * from './kubernetes/agent-environment.ts';
 export * from './kubernetes/as-secret-plan.ts';
+export * from './kubernetes/bundled-etcd.ts';
 export * from './kubernetes/retained-list.ts';
 export * from './kubernetes/secret-envelope.ts';
 export * from './kubernetes/secret-names.ts';

@@ -307,7 +307,7 @@ describe('diagnoseCluster()', () => {
     let seconds = now;
     const slowKubectl: Kubectl = (words, input) => {
       const leases = [leaseAt(seconds + delay)];
-      seconds += 100;
+      if (words[1] === 'leases') seconds += 100;
       return fakeKubectl(withObjects({ leases }))(words, input);
     };
 

@@ -10,6 +10,7 @@ import { suggestKubectl } from '../errors/suggested-commands.ts';
 import { fail, ok, warn, type Finding } from '../terminal/findings.ts';
 import type { ClusterCheck, Examined } from './doctor/cluster-check.ts';
 import { operationChecks } from './doctor/operation-checks.ts';
+import { healthPort, readServerMetrics } from './doctor/server-metrics.ts';
 import { list, readPath, unlessDenied, type Kubectl } from './kubectl.ts';
 import {
   findAwaitedKeepers,
@@ -93,7 +94,15 @@ const safeLevels: ReadonlySet<string> = new Set(['baseline', 'restricted']);
 export async function diagnoseCluster(kubectl: Kubectl, now: () => number): Promise<readonly Finding[]> {
   const installation = await findInstallation(kubectl);
   const servers = await listServerPods(kubectl, installation);
-  const examined = { kubectl, installation, namespace: installation.metadata.namespace ?? '', servers, now };
+  let metrics: ReturnType<typeof readServerMetrics> | undefined;
+  const examined: Examined = {
+    kubectl,
+    installation,
+    namespace: installation.metadata.namespace ?? '',
+    servers,
+    now,
+    readServerMetrics: () => (metrics ??= readServerMetrics(kubectl, servers)),
+  };
   const checks: readonly ClusterCheck[] = [
     { name: 'server images', run: async () => [await checkServerImages(kubectl, installation)] },
     { name: 'warnings', run: () => checkWarnings(kubectl, servers) },
@@ -150,14 +159,7 @@ async function checkServerImages(kubectl: Kubectl, installation: StatefulSet): P
   );
 }
 
-/** The server's health port, as the chart sets it. */
-const healthPort = 9090;
-
 const knownWarnings: Readonly<Record<string, { readonly found: string; readonly fix: string }>> = {
-  store_nearly_full: {
-    found: 'etcd has used 80% of its quota',
-    fix: 'raise etcd’s storage quota; see the etcd section of docs/how-to/operations.md',
-  },
   store_outdated: {
     found: 'this version of etcd does not enforce its quota on all writes',
     fix: 'update etcd to 3.5.33, 3.6.14, 3.7.1 or later; writes are slower until then',
@@ -205,7 +207,10 @@ async function readWarnings(kubectl: Kubectl, { metadata }: Pod): Promise<readon
   });
   if (readiness === undefined) return undefined;
   const { warnings = [] } = readiness as { readonly warnings?: readonly unknown[] };
-  return warnings.filter((warning) => typeof warning === 'string');
+  // The check of etcd's quota reports a store that is nearly full, with its size.
+  return warnings.filter(
+    (warning): warning is string => typeof warning === 'string' && warning !== 'store_nearly_full',
+  );
 }
 
 async function checkWebhook(kubectl: Kubectl): Promise<readonly Finding[]> {

@@ -21,11 +21,6 @@ describe('kubectl letterlock doctor', () => {
       warnings: ['store_outdated'],
       found: 'this version of etcd does not enforce its quota on all writes',
     },
-    {
-      name: 'a store that is nearly full',
-      warnings: ['store_nearly_full'],
-      found: 'etcd has used 80% of its quota',
-    },
     { name: 'an audit sink that fails', warnings: ['audit_sink'], found: 'an audit sink is not accepting records' },
     { name: 'an unknown warning from a newer service', warnings: ['something_new'], found: 'something_new' },
   ])('shows $name, once for all replicas', async ({ warnings, found }) => {

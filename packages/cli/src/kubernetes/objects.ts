@@ -32,7 +32,7 @@ export interface ContainerStatus {
   readonly state?: {
     readonly waiting?: { readonly reason?: string; readonly message?: string };
     readonly running?: object;
-    readonly terminated?: { readonly reason?: string };
+    readonly terminated?: { readonly reason?: string; readonly message?: string };
   };
 }
 
@@ -102,6 +102,7 @@ export interface StatefulSet {
       readonly spec: {
         readonly serviceAccountName?: string;
         readonly containers: readonly { readonly image: string }[];
+        readonly volumes?: readonly { readonly name: string; readonly secret?: { readonly secretName?: string } }[];
       };
     };
   };

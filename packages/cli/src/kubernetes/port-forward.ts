@@ -17,6 +17,8 @@ export interface PodPort {
 
 export interface PodDocument extends PodPort {
   readonly path: string;
+  /** Whether to return the body as text instead of parsing it as JSON. */
+  readonly isText?: boolean;
 }
 
 /** A running `kubectl port-forward`. Disposing it stops kubectl. */
@@ -80,7 +82,7 @@ export async function forwardPort(
 /**
  * Forwards a local port to a pod, and sends one GET request through it.
  * @param choice - The kubectl options that choose the cluster.
- * @returns The parsed JSON, or undefined if forwarding, the request or parsing fails.
+ * @returns The body, or undefined if forwarding, the request or parsing fails.
  */
 export async function readForwarded(choice: readonly string[], document: PodDocument): Promise<unknown> {
   const signal = AbortSignal.timeout(readTimeoutMilliseconds);
@@ -91,7 +93,8 @@ export async function readForwarded(choice: readonly string[], document: PodDocu
     const request = get({ host: '127.0.0.1', port: forward.localPort, path: document.path, agent: false, signal });
     const [response] = (await once(request, 'response')) as [IncomingMessage];
     request.on('error', () => undefined);
-    return JSON.parse(Buffer.concat((await response.toArray()) as Buffer[]).toString('utf8'));
+    const text = Buffer.concat((await response.toArray()) as Buffer[]).toString('utf8');
+    return document.isText === true ? text : JSON.parse(text);
   } catch {
     return undefined;
   }

@@ -125,7 +125,9 @@ describe('a healthy service', () => {
     await deliver(server);
     await scrapes.takeWhen({ letterlock: server.healthOrigin }, /letterlock_audit_uncovered 0\n/);
     await scrapes.take(targets);
-    expect(scrapes.evaluate().unknown).toEqual([]);
+    // Only a server on etcd exports these, and the story 28-etcd reads them.
+    const durableOnly = /^EtcdMemberUnavailable|^EtcdSpace: letterlock_/;
+    expect(scrapes.evaluate().unknown.filter((name) => !durableOnly.test(name))).toEqual([]);
     expect(listFiring(scrapes)).toEqual([]);
   });
 
@@ -358,7 +360,7 @@ describe('the alerts fire for', () => {
     expect(listFiring(scrapes)).toContain('LetterlockGuardOpen');
   });
 
-  test('an empty store', async () => {
+  test('an empty store, and an etcd member that has stopped', async () => {
     await using cleanUp = new AsyncDisposableStack();
     const member = await EtcdServer.start();
     cleanUp.defer(() => member.close());
@@ -368,6 +370,11 @@ describe('the alerts fire for', () => {
     const scrapes = new Scrapes(program);
     await scrapes.take({ letterlock: server.healthOrigin });
     expect(listFiring(scrapes)).toContain('LetterlockUninitialised');
+    const targets = { letterlock: server.healthOrigin };
+    await scrapes.takeWhen(targets, /letterlock_certificate_not_after_seconds\{use="store_member"\}/);
+    await member.kill();
+    await scrapes.takeWhen(targets, /letterlock_store_member_up\{.*\} 0\n/);
+    expect(listFiring(scrapes)).toContain('EtcdMemberUnavailable');
   });
 
   test('a certificate that expires tomorrow, and a certificate file that is invalid', async () => {

@@ -60,6 +60,12 @@ const gauges: Readonly<Record<string, readonly [help: string, read: Read, label?
     'Configured database size at which the store rejects writes',
     ({ storage }) => storage.space()?.quotaBytes,
   ],
+  letterlock_store_member_up: [
+    '1 for each etcd member that served the last probe, a read that needs a quorum, and 0 for each that did not',
+    ({ storage }) =>
+      storage.members().flatMap(({ endpoint, isUp }) => (isUp === undefined ? [] : [[endpoint, Number(isUp)]])),
+    'member',
+  ],
   letterlock_audit_records: [
     'Audit records that this server process has created since it started',
     ({ installation }) => installation.audit.lastSeq,
@@ -153,7 +159,8 @@ export function registerGauges(registry: Registry, sources: GaugeSources): void 
 
 /**
  * Reads one date from each certificate that the server uses: the HTTPS API's certificate (`api`), the client
- * certificate for etcd (`store`) and the webhook's certificate (`webhook`).
+ * certificate for etcd (`store`), the etcd members' certificate that expires first (`store_member`), the CA
+ * certificate for etcd that expires last (`store_ca`), and the webhook's certificate (`webhook`).
  */
 function readCertificateTimes(
   { certificates, storage, kubernetes }: GaugeSources,
@@ -162,11 +169,20 @@ function readCertificateTimes(
   const inUse = {
     api: certificates.direct.certificate,
     store: storage.certificate(),
+    store_member: storage.memberCertificate()?.toString(),
+    store_ca: findLastExpiring(storage.credentials()?.ca ?? ''),
     webhook: kubernetes?.webhook()?.certificate(),
   };
   return Object.entries(inUse).flatMap(([use, pem]) =>
     pem === undefined ? [] : [[use, read(new X509Certificate(pem)).getTime() / 1000]],
   );
+}
+
+/** Returns the certificate of a PEM bundle that expires last. A bundle often still holds a CA that was replaced. */
+function findLastExpiring(bundle: string): string | undefined {
+  const expiry = (pem: string): number => new X509Certificate(pem).validToDate.getTime();
+  const all = bundle.match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g) ?? [];
+  return all.toSorted((a, b) => expiry(a) - expiry(b)).at(-1);
 }
 
 /** Reads one value from each audit sink. Sinks of the same kind share a label, so their values are summed. */

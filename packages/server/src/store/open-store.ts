@@ -3,14 +3,17 @@
  * client certificate.
  * @module
  */
+import type { X509Certificate } from 'node:crypto';
 import { MemoryStore, type MachineClock, type Entry, type Store } from '@letterlock/core';
 import { lifetimes } from '@letterlock/protocol';
 import type { Logger } from 'pino';
 import { repeat } from '../process/background.ts';
 import type { EtcdConfig, StoreConfig } from '../config/config.ts';
 import { EtcdMaintenance, type MaintenanceReport } from '../etcd/etcd-maintenance.ts';
+import type { EtcdCredentials } from '../etcd/etcd-member.ts';
 import { EtcdStore } from '../etcd/etcd-store.ts';
 import { findOutdated } from '../etcd/etcd-version.ts';
+import { probeMembers, readMemberCertificate, type MemberHealth } from '../etcd/member-health.ts';
 import { readCaFile, readTlsFiles, TlsFiles } from '../tls/tls-files.ts';
 
 export interface OpenedStore {
@@ -27,6 +30,12 @@ export interface OpenedStore {
   readonly tombstoneSeconds: number;
   /** Returns the PEM client certificate for etcd, or undefined for the in-memory store. */
   readonly certificate: () => string | undefined;
+  /** Returns the credentials for etcd, or undefined for the in-memory store. */
+  readonly credentials: () => EtcdCredentials | undefined;
+  /** Returns the result of the last probe of each etcd member. The list is empty for the in-memory store. */
+  readonly members: () => readonly MemberHealth[];
+  /** Returns the etcd members' certificate that expires first, or undefined if none has been read yet. */
+  readonly memberCertificate: () => X509Certificate | undefined;
   /**
    * Returns the store's size, which is measured every minute. Returns undefined before the first measurement and for a
    * store without a quota.
@@ -71,6 +80,7 @@ export interface OpenStoreOptions {
 
 const maintainEveryMilliseconds = 60_000;
 const certificateCheckMilliseconds = 10_000;
+const probeEveryMilliseconds = 5000;
 
 /**
  * Opens the store that the configuration selects.
@@ -88,6 +98,9 @@ function openMemory(): OpenedStore {
     isTransient: true,
     tombstoneSeconds: lifetimes.tombstoneInMemory,
     certificate: () => undefined,
+    credentials: () => undefined,
+    members: () => [],
+    memberCertificate: () => undefined,
     space: () => undefined,
     outdated: () => undefined,
     size: () => store.size,
@@ -124,6 +137,27 @@ function openEtcd(config: EtcdConfig, { clock, log, ...options }: OpenStoreOptio
       ),
     onError: (error) => log.error({ error }, 'etcd maintenance failed'),
   });
+  let health: readonly MemberHealth[] = endpoints.map((endpoint) => ({ endpoint, isUp: undefined }));
+  const memberCertificates = new Map<string, X509Certificate>();
+  const probe = async (): Promise<undefined> => {
+    health = await probeMembers(store.members, prefix);
+  };
+  const readCertificate = async (endpoint: string): Promise<void> => {
+    const certificate = await readMemberCertificate(endpoint, credentials);
+    if (certificate !== undefined) memberCertificates.set(endpoint, certificate);
+  };
+  let certificatesDueSeconds = -Infinity;
+  const probing = repeat({
+    everyMilliseconds: probeEveryMilliseconds,
+    run(signal) {
+      if (clock.monotonicSeconds() >= certificatesDueSeconds) {
+        certificatesDueSeconds = clock.monotonicSeconds() + maintainEveryMilliseconds / 1000;
+        for (const endpoint of endpoints) void readCertificate(endpoint).catch(() => undefined);
+      }
+      return untilAborted(probe(), signal);
+    },
+    onError: (error) => log.error({ error }, "Could not probe etcd's members"),
+  });
   const following = repeat({
     everyMilliseconds: options.certificateCheckMilliseconds ?? certificateCheckMilliseconds,
     run: async () => {
@@ -142,6 +176,10 @@ function openEtcd(config: EtcdConfig, { clock, log, ...options }: OpenStoreOptio
     isTransient: false,
     tombstoneSeconds: lifetimes.tombstoneDurable,
     certificate: () => credentials.certificate,
+    credentials: () => credentials,
+    members: () => health,
+    memberCertificate: () =>
+      [...memberCertificates.values()].toSorted((a, b) => a.validToDate.getTime() - b.validToDate.getTime())[0],
     space: () => space,
     outdated: () => findOutdated(store.members),
     size: () => undefined,
@@ -150,7 +188,7 @@ function openEtcd(config: EtcdConfig, { clock, log, ...options }: OpenStoreOptio
     },
     reopenFiles: () => following.runNow(),
     close: async () => {
-      await Promise.all([maintaining(), following()]);
+      await Promise.all([maintaining(), probing(), following()]);
       store.close();
     },
   };
@@ -182,6 +220,7 @@ export function summariseSpace(
 /** Stops waiting when the signal aborts. A defragmentation cannot be cancelled, and shutdown must not wait for it. */
 function untilAborted(work: Promise<undefined>, signal: AbortSignal): Promise<undefined> {
   const { promise, resolve } = Promise.withResolvers<undefined>();
-  signal.addEventListener('abort', () => resolve(undefined), { once: true });
-  return Promise.race([work, promise]);
+  const stop = (): void => resolve(undefined);
+  signal.addEventListener('abort', stop, { once: true });
+  return Promise.race([work, promise]).finally(() => signal.removeEventListener('abort', stop));
 }

@@ -106,9 +106,10 @@ export const kubernetesPodsCommand = defineCommand({
 
 export const kubernetesDoctorCommand = defineCommand({
   description:
-    'Checks the webhook, the admission policies, the nodes and the clocks, and suggests a fix for each problem. ' +
+    "Checks the servers, etcd's members, quota and certificates, the CA for pods, the last backup, the unsealer, " +
+    'the webhook, the admission policies, the nodes and the clocks, and suggests a fix for each problem. ' +
     'It makes dry-run requests, and requests tokens that the admission policies must refuse, so it needs the ' +
-    'permissions of a cluster admin. The exit status is 1 if a check fails, and 0 otherwise.',
+    'permissions of a cluster admin; a check that you may not run becomes a warning. The exit status is 1 if a check fails, and 0 otherwise.',
   options: clusterOptions,
   examples: { 'letterlock kubernetes doctor': 'check the installation of the current cluster' },
   async run(context, { options }) {

@@ -1,5 +1,14 @@
 /** Lists the checks of `doctor` that cover the operation of a durable installation. @module */
 import type { ClusterCheck } from './cluster-check.ts';
+import { etcdCertificatesCheck } from './etcd-certificates.ts';
+import { etcdMembersCheck } from './etcd-members.ts';
+import { etcdQuotaCheck } from './etcd-quota.ts';
+import { podCaCheck } from './pod-ca.ts';
 
 /** The checks in the order of their findings. A cause comes before its effects. */
-export const operationChecks: readonly ClusterCheck[] = [];
+export const operationChecks: readonly ClusterCheck[] = [
+  etcdCertificatesCheck,
+  etcdMembersCheck,
+  etcdQuotaCheck,
+  podCaCheck,
+];
