@@ -6,6 +6,7 @@ export * from './kubernetes/bundled-etcd.ts';
 export * from './kubernetes/retained-list.ts';
 export * from './kubernetes/secret-envelope.ts';
 export * from './kubernetes/secret-names.ts';
+export * from './signed/audit-arguments.ts';
 export * from './signed/audit-reason.ts';
 export * from './encoding/base64url.ts';
 export * from './api/binding-bodies.ts';

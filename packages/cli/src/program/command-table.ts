@@ -241,6 +241,10 @@ const commandTable: CommandTable = {
       summary: 'Verify that audit files are complete and unchanged, offline',
       load: async () => (await import('../commands/admin/audit.ts')).auditVerifyCommand,
     },
+    'audit reapply': {
+      summary: 'Repeat the revocations that a restore has undone',
+      load: async () => (await import('../commands/admin/audit-reapply.ts')).auditReapplyCommand,
+    },
     'audit tail': {
       summary: 'Show the last lines of an audit file',
       load: async () => (await import('../commands/admin/audit.ts')).auditTailCommand,

@@ -3,7 +3,7 @@
  * action succeeded. Records hold paths and the reason that a caller gave, but never content, keys or tokens.
  * @module
  */
-import { formatWhyObject, operationNames, whyAct } from '@letterlock/protocol';
+import { argumentsAct, formatWhyObject, operationNames, whyAct } from '@letterlock/protocol';
 
 export const auditActs = [
   ...operationNames,
@@ -70,6 +70,8 @@ export const auditActs = [
    * record.
    */
   whyAct,
+  /** Holds the arguments of the admin operation in the preceding audit record. */
+  argumentsAct,
 ] as const;
 export type AuditAct = (typeof auditActs)[number];
 
@@ -126,8 +128,10 @@ export interface AuditFacts {
    * record.
    */
   readonly why?: string;
+  /** The result of `formatArgumentsObject` for an admin operation, which is stored in a second audit record. */
+  readonly operation?: string;
 }
-export interface AuditRecord extends Omit<AuditFacts, 'why'> {
+export interface AuditRecord extends Omit<AuditFacts, 'why' | 'operation'> {
   readonly v: 1;
   /**
    * The id of the replica that wrote the record, as 11 base64url characters. The id is the first 8 bytes of the
@@ -151,6 +155,7 @@ export function buildCallerFacts(
     readonly binding: AuditFacts['cb'];
     readonly requestId: string;
     readonly why?: string | undefined;
+    readonly operation?: string | undefined;
   },
   act: AuditAct,
   obj: string,
@@ -166,14 +171,18 @@ export function buildCallerFacts(
     reason: 'ok',
     req: caller.requestId,
     ...(caller.why === undefined ? {} : { why: caller.why }),
+    ...(caller.operation?.startsWith(`${act} `) === true ? { operation: caller.operation } : {}),
   };
 }
 
 /**
  * Returns the fields of each audit record to store for one action. The first record describes the action. If the caller
- * gave a justification (`why`), a second record with the act `audit.why` holds that text.
+ * gave a justification (`why`), a second record with the act `audit.why` holds that text. The arguments of a
+ * successful admin operation get a second record in the same way.
  */
 export function withWhyRecord(facts: AuditFacts): readonly AuditFacts[] {
+  if (facts.operation !== undefined && facts.outcome === 'ok')
+    return [facts, { ...facts, act: argumentsAct, obj: facts.operation }];
   if (facts.why === undefined) return [facts];
   // The outcome of the record that holds the justification is always `ok`, even if the action was refused. Otherwise,
   // tools that count refusals would count the same refusal twice.

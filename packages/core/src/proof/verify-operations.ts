@@ -4,7 +4,7 @@
  */
 import { readOperation, type VerifyingKey } from '@letterlock/crypto';
 import {
-  lifetimes,
+  formatArgumentsObject, lifetimes,
   operationDeclarations,
   ProblemError,
   type Operation,
@@ -79,6 +79,7 @@ export async function verifyOperations(
       nonce: undefined,
       bodyHash: received.bodyHash,
       requestId: received.requestId,
+      operation: formatArgumentsObject(checked.operation),
     },
     checked.operation,
   );
