@@ -64,6 +64,7 @@ export const lanes: readonly Lane[] = [
       '22-sharing',
       '22-released-agents',
       '23-envelopes',
+      '25-admins',
     ],
   },
 ];
@@ -88,6 +89,7 @@ export const storiesOutsideCi: readonly string[] = [
   '22-released-agents',
   '22-sharing',
   '23-envelopes',
+  '25-admins',
   '29-expired-ca',
 ];
 

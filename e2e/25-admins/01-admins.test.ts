@@ -1,0 +1,172 @@
+/**
+ * Admins initialise, unseal and replace each other with nothing but kubectl. Each admin has a home folder of their own,
+ * as on separate computers.
+ * @module
+ */
+import { deepStrictEqual, match, notStrictEqual, strictEqual } from 'node:assert';
+import { join } from 'node:path';
+import {
+  createDurableValues,
+  helm,
+  listPods,
+  namespaceFlag,
+  servers,
+  waitForServers,
+} from '../04-durable/installation.ts';
+import { namespaceObject } from '../run/installation.ts';
+import type { Step } from '../run/story.ts';
+import { account, bindingObject, readerPod, readPassword } from '../run/workloads.ts';
+import type { World } from '../run/world.ts';
+import { shop } from './teardown.ts';
+
+/** Runs `kubectl letterlock` with a person's key and home folder, and returns standard output and standard error. */
+function runAs(world: World, name: string, words: string, options: { status?: number; input?: string } = {}): string {
+  const { status: expected = 0, input = '' } = options;
+  const variables = { HOME: join(world.folder, 'home', name) };
+  const { status, stdout, stderr } = world.tryKubectl(`letterlock ${words} --key ${name}.key`, {
+    input,
+    variables,
+    seconds: 120,
+  });
+  strictEqual(status, expected, `"${words}", as ${name}, exited with ${status}\n${stdout}${stderr}`);
+  return `${stdout}${stderr}`;
+}
+
+/** Returns the words of the command that an output tells the next admin to type. */
+function readNextCommand(output: string): string {
+  const words = /kubectl letterlock (.+) --key KEY$/m.exec(output)?.[1];
+  if (words === undefined) throw new Error(`The output names no command:\n${output}`);
+  return words;
+}
+
+/** Has two admins approve a change, and returns the command with which the new admins check their shares. */
+function approve(world: World, options: string, [first, second]: readonly [string, string]): string {
+  const signed = runAs(world, first, `quorum change ${options}`);
+  return readNextCommand(runAs(world, second, readNextCommand(signed)));
+}
+
+function unseal(world: World, [first, second]: readonly [string, string]): void {
+  runAs(world, first, 'unseal', { status: 6 });
+  const output = runAs(world, second, 'unseal');
+  for (const pod of servers) match(output, new RegExp(`^replica +${pod} unsealed`, 'm'));
+  match(output, /The pod runs the pinned image/);
+}
+
+function writePassword(world: World, password: string): void {
+  const words = `secret write db --binding ${shop}/orders-db --generate username:16 --from-file password=-`;
+  runAs(world, 'writer', words, { input: password });
+}
+
+async function waitForPassword(world: World, pod: string, password: string): Promise<void> {
+  await world.eventually(`${pod} did not have the password`, () => readPassword(world, shop, pod) === password, 150);
+}
+
+async function startReader(world: World, pod: string, password: string): Promise<void> {
+  const input = JSON.stringify(readerPod(await world.image('app'), shop, pod));
+  await world.eventually(`${pod} was not admitted`, () => world.tryKubectl('apply -f -', { input }).status === 0);
+  await waitForPassword(world, pod, password);
+}
+
+async function waitForListening(world: World): Promise<void> {
+  const isListening = (pod: string): boolean =>
+    world.tryKubectl(`${namespaceFlag} logs ${pod}`).stdout.includes('"msg":"Listening"');
+  await world.eventually('not every server was listening', () => servers.every(isListening), 180);
+}
+
+function countRestarts(world: World): string {
+  return world.kubectl(`-n ${shop} get pod running -o jsonpath={..restartCount}`);
+}
+
+export const steps: readonly Step[] = [
+  {
+    title: 'Helm installs three replicas for three admins, of whom two can unseal',
+    seconds: 480,
+    async run(world) {
+      helm(world, 'install --take-ownership', await createDurableValues(world));
+      await world.image('app');
+      world.letterlock('init admin --name dora');
+      world.letterlock('key generate --out writer.key');
+      await waitForListening(world);
+    },
+  },
+  {
+    title: 'each admin types one command to initialise the service, and a pod receives the canary',
+    seconds: 300,
+    async run(world) {
+      match(runAs(world, 'anna', 'init', { status: 2 }), /give --certificates and --threshold 2/);
+      const output = runAs(world, 'anna', 'init --certificates anna.crt ben.crt carla.crt --threshold 2');
+      await waitForServers(world);
+      for (const name of ['ben', 'carla'])
+        match(runAs(world, name, readNextCommand(output)), /^cluster .* is now pinned/m);
+      const thumbprint = world.letterlock('key show --key writer.key --quiet').trim();
+      const writers = { identities: [{ name: 'writer', thumbprint, secrets: ['db'] }] };
+      const binding = bindingObject(shop, { namespace: shop, name: 'unused' }, { writers });
+      world.apply([namespaceObject(shop), account(shop, 'orders'), binding]);
+      world.kubectl(`-n ${shop} wait --for=condition=Ready secretbinding/orders-db --timeout=55s`);
+      writePassword(world, 'canary');
+      await startReader(world, 'running', 'canary');
+    },
+  },
+  {
+    title: 'after all servers restart, two admins type one command each, and a new pod receives the canary',
+    seconds: 400,
+    async run(world) {
+      world.kubectl(`${namespaceFlag} delete pod -l app.kubernetes.io/component=server`, { seconds: 100 });
+      await waitForListening(world);
+      runAs(world, 'carla', 'trust cluster');
+      match(runAs(world, 'carla', 'audit verify -'), /^signed by +[\w-]{43}$/m);
+      match(runAs(world, 'dora', 'unseal', { status: 6 }), /no fingerprint is pinned/);
+      const start = performance.now();
+      unseal(world, ['anna', 'ben']);
+      const unsealed = performance.now();
+      await startReader(world, 'after-restart', 'canary');
+      const [commands, all] = [unsealed, performance.now()].map((time) => Math.round((time - start) / 1000));
+      world.note(`time to recover: the two commands took ${commands} s, and a new pod had its secret after ${all} s`);
+    },
+  },
+  {
+    title: 'dora replaces ben without a restart of any server or pod, and the running pod receives the next value',
+    seconds: 400,
+    async run(world) {
+      await waitForServers(world);
+      const before = [listPods(world, 'server'), countRestarts(world)];
+      const start = performance.now();
+      const check = approve(world, '--add dora.crt --remove ben --threshold 2', ['anna', 'carla']);
+      match(runAs(world, 'dora', check), /until anna, carla|until carla, anna/);
+      runAs(world, 'carla', check);
+      match(runAs(world, 'anna', check), /^change +in force, and the keys are rotated$/m);
+      world.note(`the five commands of the change took ${Math.round((performance.now() - start) / 1000)} s`);
+      strictEqual(readPassword(world, shop, 'running'), 'canary');
+      writePassword(world, 'second');
+      await waitForPassword(world, 'running', 'second');
+      deepStrictEqual([listPods(world, 'server'), countRestarts(world)], before);
+    },
+  },
+  {
+    title: 'after a seal, ben is refused, and dora and carla unseal with no further step',
+    seconds: 200,
+    async run(world) {
+      runAs(world, 'anna', 'seal');
+      await world.eventually('a server was still Ready', () => listPods(world, 'server').every((pod) => !pod.isReady));
+      runAs(world, 'ben', 'unseal', { status: 3 });
+      unseal(world, ['dora', 'carla']);
+    },
+  },
+  {
+    title: 'after the instance key is rotated, the admins unseal with their pins, and other users must pin it again',
+    seconds: 500,
+    async run(world) {
+      await waitForServers(world);
+      const readFingerprint = (): string => /^fingerprint +(\S+)/m.exec(runAs(world, 'anna', 'trust show'))![1]!;
+      const before = readFingerprint();
+      const check = approve(world, '--rotate-instance-key', ['dora', 'anna']);
+      for (const name of ['dora', 'carla', 'anna']) runAs(world, name, check);
+      notStrictEqual(readFingerprint(), before);
+      match(runAs(world, 'writer', 'envelope key', { status: 8 }), /its fingerprint has changed/);
+      world.kubectl(`${namespaceFlag} delete pod -l app.kubernetes.io/component=server`, { seconds: 100 });
+      await waitForListening(world);
+      unseal(world, ['carla', 'dora']);
+      await startReader(world, 'after-rotation', 'second');
+    },
+  },
+];
