@@ -10,7 +10,7 @@ import { mkdirSync, readdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { identityOf } from '@letterlock/client';
 import { KeptBinding } from '@letterlock/client/testing/kept-binding';
-import { importSealingKey, decryptJwe, encryptJweSync, toVerifyingKey } from '@letterlock/crypto';
+import { importSealingKey, decryptJwe, encryptJweSync, readRelease, toVerifyingKey } from '@letterlock/crypto';
 import { typ } from '@letterlock/protocol';
 import { readCardKeys } from '../pkcs11/card-key.ts';
 import type { PinContext } from '../pkcs11/card-pin.ts';
@@ -105,6 +105,13 @@ describe('a key on a card', () => {
     const opened = await decryptJwe(jwe, { typ: typ.share, key: keys.openingKeys[0] });
     expect(Buffer.from(opened.plaintext.expose())).toEqual(plaintext);
     expect(readdirSync(tmpdir()).filter((name) => name.startsWith('letterlock-card-'))).toEqual([]);
+  });
+
+  test('signs a release', async () => {
+    const digests = `--server-digest sha256:${'a'.repeat(64)} --agent-digest sha256:${'b'.repeat(64)}`;
+    const { stdout } = await run(`release sign --number 3 --release-version 1.0.0 ${digests}`, uri('token=ec'));
+    const { signingKey } = await readCardKeys(buildSilentContext(), uri('token=ec'), { needsPrivate: false });
+    expect(readRelease(stdout.trim())).toMatchObject({ n: 3, key: signingKey.thumbprint });
   });
 
   test('lets a keeper pass the keys of a binding to pods', async () => {

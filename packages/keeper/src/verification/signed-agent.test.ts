@@ -54,9 +54,10 @@ test('refuses a signed agent whose spec names another image for its next start',
   expect(await fixture.describe(pod, { releases })).toMatch(/^agent_image: the pod's spec names/);
 });
 
-test('trusts no release without a pinned key', async () => {
+test('ignores the annotation without a pinned key', async () => {
   const fixture = new VerificationFixture();
   expect(await fixture.describe(admit(fixture, sign(3), digest(3)))).toMatch(/^agent_image: /);
+  expect(await fixture.describe(admit(fixture, sign(3), agentImageDigest))).toBe('accepted');
 });
 
 test("refuses the chart's agent, running or named, once its digests are dropped", async () => {

@@ -8,9 +8,11 @@ import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, jest, tes
 import { createIdentity, type Identity } from '@letterlock/client';
 import { KeptBinding, keptBinding, type KeptPod } from '@letterlock/client/testing/kept-binding';
 import { agentImageDigest } from '@letterlock/core/testing';
+import { signRelease } from '@letterlock/crypto';
 import { formatPins } from '@letterlock/keeper';
 import { FakeApiServer, testPins } from '@letterlock/keeper/testing';
 import { startHttpsApiServer } from '@letterlock/keeper/testing/https-api-server';
+import { releaseAnnotations } from '@letterlock/protocol';
 import { writeKeyFile } from '../../files/key-file.ts';
 import { createHome, runCli, startCli, splitCommandLine, type Home } from '../../testing/run-cli.ts';
 
@@ -119,6 +121,21 @@ describe('letterlock keep', () => {
     expect(await pod.read('db')).toBe('first');
     expect(await (await findProbes(nextNote))()).toEqual([200, 200]);
     expect(await stop('SIGTERM')).toEqual([0, null]);
+  });
+
+  test("trusts a signed agent, but not the chart's unsigned one, with a release key and a lowest number", async () => {
+    const { signingKey } = createIdentity();
+    const digests = [agentImageDigest];
+    const release = signRelease(signingKey, { agent: digests, iat: 1, n: 2, server: digests, version: '2' });
+    using pod = await addPod('orders-signed');
+    const { nextEvent } = start(`${keep} --release-key=${signingKey.thumbprint} --min-release=2 -o json`);
+    expect(JSON.stringify(await nextEvent(/orders-signed/))).toContain('the pod has no signed release');
+    const admitted = cluster.admitPod({ name: 'orders-signed', uid: pod.uid, key: pod.identity.id });
+    admitted.metadata.annotations = { ...admitted.metadata.annotations, [releaseAnnotations.agent]: release };
+    cluster.updatePod(admitted);
+    cluster.writeKubectl(home.path('bin'));
+    expect(await nextEvent(/"passed"/)).toMatchObject({ pod: 'orders-signed' });
+    expect(await pod.read('db')).toBe('first');
   });
 
   test('runs after "secret write --wait-for-pods", with kubectl if there is no kubeconfig file', async () => {
