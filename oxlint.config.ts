@@ -86,6 +86,7 @@ const serverComponents: Readonly<Record<string, Layer>> = {
     folders: ['http', 'kube', 'listeners', 'process', 'tls'],
     types: ['config', 'pino'],
   },
+  upgrades: { modules: [...serverBase, crypto], folders: ['kube', 'process'], types: ['pino'] },
   jobs: { modules: [...serverBase, crypto], folders: ['kube', 'tls'] },
   replicas: {
     modules: [...serverBase, crypto],

@@ -25,6 +25,7 @@ const requestKinds: Readonly<Record<string, string>> = {
   share: 'binding',
   'server-deletes': 'deletion',
   'server-pods': 'pod',
+  'server-rollout': 'change',
   'server-secrets': 'Secret',
 };
 

@@ -124,6 +124,24 @@ const accountSecret = (account: string): object => ({
   },
   type: 'kubernetes.io/service-account-token',
 });
+/** Changes the StatefulSet as the server. The group supplies the permission, which only a durable installation has. */
+const patchStatefulSet = (change: object): Attempt['run'] =>
+  kubectl(
+    serviceNamespace,
+    ...`patch statefulset letterlock-server --type=merge ${dryRun} --as-group=system:masters -p`.split(' '),
+    JSON.stringify(change),
+    impersonatedServer,
+  );
+/** Creates a pod whose agent has the repository of the chart's agent image, followed by `suffix`. */
+const createPodWithAgent =
+  (suffix: string): Attempt['run'] =>
+  (world, image) => {
+    const agent = container('letterlock-agent', `${image.slice(0, image.lastIndexOf(':'))}${suffix}`);
+    return createPod(() => ({ initContainers: [agent], containers: [container('app', image)], volumes: [] }))(
+      world,
+      image,
+    );
+  };
 /** The ServiceAccount that may change the webhook configuration. */
 const webhookAccount = 'letterlock-webhook-ca';
 const resized = (name: string): object => ({ name, resources: { limits: { cpu: '400m' } } });
@@ -404,6 +422,8 @@ export const attacks: Readonly<Record<string, readonly Attempt[]>> = {
         volumes: [],
       })),
     },
+    { title: "the agent's repository only begins like the chart's", run: createPodWithAgent('-other:1') },
+    { title: "the agent's registry has the name of the chart's repository", run: createPodWithAgent(':5000/other') },
     ...['hostPID', 'hostIPC', 'hostNetwork', 'shareProcessNamespace'].map((member): Attempt => ({
       title: `a pod with an agent sets ${member}`,
       run: createPod(() => ({ [member]: true })),
@@ -529,6 +549,28 @@ export const attacks: Readonly<Record<string, readonly Attempt[]>> = {
       run: create(() => buildServerPod(ownedBy('stranger')), statefulSetController),
     },
   ],
+  'server-rollout': [
+    {
+      title: 'the server changes its own pod template',
+      run: patchStatefulSet({ spec: { template: { metadata: { annotations: { other: 'true' } } } } }),
+    },
+    {
+      title: 'the server adds a finalizer to its StatefulSet',
+      run: patchStatefulSet({ metadata: { finalizers: ['example.com/never'] } }),
+    },
+    {
+      title: "the server removes Helm's annotation from its StatefulSet",
+      run: patchStatefulSet({ metadata: { annotations: { 'meta.helm.sh/release-name': null } } }),
+    },
+    {
+      title: 'the server turns off rolling updates',
+      run: patchStatefulSet({ spec: { updateStrategy: { type: 'OnDelete', rollingUpdate: null } } }),
+    },
+    {
+      title: 'the server sets a partition that includes no pod',
+      run: patchStatefulSet({ spec: { updateStrategy: { rollingUpdate: { partition: 1 } } } }),
+    },
+  ],
   'server-secrets': [
     {
       title: "a token Secret is created for the server's ServiceAccount",
@@ -547,6 +589,11 @@ export const attacks: Readonly<Record<string, readonly Attempt[]>> = {
 
 /** Legitimate requests, which every policy must admit. */
 export const allowed: readonly Attempt[] = [
+  { title: 'a pod has the agent of another release', run: createPodWithAgent(`@sha256:${'a'.repeat(64)}`) },
+  {
+    title: 'the server marks its rollout as paused',
+    run: patchStatefulSet({ metadata: { annotations: { 'letterlock.dev/paused-revision': 'next' } } }),
+  },
   {
     title: 'a user who may create pods adds to all three fields that share values',
     run: editBinding(

@@ -9,8 +9,11 @@ export const keeper = 'letterlock-durable-keeper';
 const name = 'orders-own';
 const keeping: KeeperTarget = { service: serviceNamespace, binding: `${shop}/${name}` };
 
-/** Creates the binding, starts its keeper, and writes the password as a person outside the cluster. */
-export async function setUpKeeper(world: World, password: string): Promise<void> {
+/**
+ * Creates the binding, starts its keeper, and writes the password as a person outside the cluster.
+ * @param flags - Additional flags for `letterlock keeper manifest`.
+ */
+export async function setUpKeeper(world: World, password: string, flags: readonly string[] = []): Promise<void> {
   for (const each of ['person', keeper]) world.letterlock(`key generate --out ${each}.key`);
   const binding = bindingObject(
     shop,
@@ -25,7 +28,7 @@ export async function setUpKeeper(world: World, password: string): Promise<void>
   world.apply([account(shop, 'own'), { ...binding, metadata: { name, namespace: shop } }]);
   world.kubectl(`-n ${shop} wait --for=condition=Ready secretbinding/${name} --timeout=40s`);
   // This binding's pods are bare pods, so the keeper has no template to compare them with.
-  await startKeeper(world, keeper, keeping, ['--without-template']);
+  await startKeeper(world, keeper, keeping, ['--without-template', ...flags]);
   scaleKeeper(world, keeper, 1);
   const words = `secret write db --binding ${keeping.binding} --from-env-file -`;
   await asPerson(world, serviceNamespace, words, `username=orders\npassword=${password}\n`);

@@ -237,6 +237,12 @@ export const attacks: readonly Attack[] = [
     guards: ['server-deletes'],
   },
   {
+    name: 'A compromised service that changes its own StatefulSet',
+    protection: 'An admission policy lets the service change only the partition, with which it pauses an upgrade.',
+    rows: [],
+    guards: ['server-rollout'],
+  },
+  {
     name: 'A compromised service that adds its own keeper, reader or writer to a binding',
     protection: 'An admission policy prevents the service from changing the spec of a binding.',
     rows: [],

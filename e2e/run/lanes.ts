@@ -65,6 +65,7 @@ export const lanes: readonly Lane[] = [
       '22-released-agents',
       '23-envelopes',
       '25-admins',
+      '26-upgrades',
     ],
   },
 ];
@@ -90,6 +91,7 @@ export const storiesOutsideCi: readonly string[] = [
   '22-sharing',
   '23-envelopes',
   '25-admins',
+  '26-upgrades',
   '29-expired-ca',
 ];
 

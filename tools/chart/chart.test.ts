@@ -324,6 +324,7 @@ describe('the chart', () => {
       'publish',
       'server-deletes',
       'server-pods',
+      'server-rollout',
       'server-secrets',
       'server-token',
       'shape',

@@ -72,6 +72,8 @@ export const permissions: readonly Permission[] = [
     'secrets: create': "creates the webhook's Secret; RBAC cannot restrict `create` by name",
     'pods letterlock-server-0 letterlock-server-1 letterlock-server-2: delete, patch':
       "removes an unresponsive replica from the webhook's Service, and replaces it if its node is gone; not granted in transient mode",
+    'apps/statefulsets letterlock-server: get, patch':
+      'pauses an upgrade to an image that is not approved; an admission policy rejects other changes; only in durable mode with `policies.enabled`',
     'coordination.k8s.io/leases letterlock-controller: get, update': 'elects one replica as the controller',
     'coordination.k8s.io/leases: create': "creates the controller's Lease; RBAC cannot restrict `create` by name",
   }),

@@ -145,6 +145,15 @@ const guarded = [
     attempt: () => callApi('DELETE', 'application/json', 'pods/letterlock-test?dryRun=All'),
   },
   {
+    guard: 'letterlock-server-rollout',
+    what: "a change to the servers' pod template by the service",
+    attempt: () => {
+      const change = { spec: { template: { metadata: { annotations: { 'letterlock.dev/test': 'true' } } } } };
+      const path = 'statefulsets/letterlock-server?dryRun=All';
+      return callApi('PATCH', 'application/merge-patch+json', path, change, 'apis/apps/v1');
+    },
+  },
+  {
     guard: 'letterlock-binding',
     what: 'a binding created by the service',
     attempt: () => {

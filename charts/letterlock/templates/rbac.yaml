@@ -107,6 +107,13 @@ rules:
       - letterlock-server-{{ $index }}
       {{- end }}
     verbs: [delete, patch]
+  {{- /* Only the policy letterlock-server-rollout limits this permission to the partition, so never grant it alone. */}}
+  {{- if .Values.policies.enabled }}
+  - apiGroups: [apps]
+    resources: [statefulsets]
+    resourceNames: [letterlock-server]
+    verbs: [get, patch]
+  {{- end }}
   {{- end }}
   - apiGroups: [coordination.k8s.io]
     resources: [leases]

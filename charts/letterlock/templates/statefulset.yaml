@@ -12,6 +12,7 @@ spec:
   serviceName: {{ $server }}
   # A sealed replica is not ready. The others must start anyway, so that admins can unseal them.
   podManagementPolicy: Parallel
+  # Do not set updateStrategy: the servers set its partition to pause an upgrade, and a GitOps tool would undo that.
   revisionHistoryLimit: 3
   selector:
     matchLabels:
@@ -81,6 +82,23 @@ spec:
             {{- /* Not in the configuration file: servers of earlier releases reject unknown keys there, but ignore unknown variables. */}}
             - name: LETTERLOCK_KUBERNETES_SHARING
               value: {{ .Values.policies.enabled | quote }}
+            {{- with (.Values.release).images }}
+            - name: LETTERLOCK_KUBERNETES_AGENT_RELEASE
+              value: {{ trim . | quote }}
+            {{- end }}
+            {{- /*
+            All revisions share the configuration file. These variables override it, so that an old replica that restarts
+            during a paused upgrade continues with the old agent.
+            */}}
+            {{- if eq .Values.mode "durable" }}
+            {{- $agent := (include "letterlock.configuration" . | fromYaml).kubernetes.agent }}
+            - name: LETTERLOCK_KUBERNETES_AGENT_IMAGE
+              value: {{ $agent.image | quote }}
+            - name: LETTERLOCK_KUBERNETES_AGENT_DIGESTS
+              value: {{ join "," $agent.digests | quote }}
+            - name: LETTERLOCK_KUBERNETES_AGENT_FORMER_IMAGES
+              value: {{ join "," $agent.formerImages | quote }}
+            {{- end }}
             {{- with .Values.extraEnv }}
             {{- toYaml . | nindent 12 }}
             {{- end }}

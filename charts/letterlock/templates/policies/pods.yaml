@@ -50,7 +50,15 @@ costs the API server a third as much as running the validations.
       "message" "letterlock: a server pod may not have ephemeral containers")) }}
 {{ include "letterlock.policy" $debug }}
 ---
-{{- $images := prepend .Values.agent.formerImages (include "letterlock.image" (list . .Values.agent.image)) }}
+{{- $image := include "letterlock.image" (list . .Values.agent.image) }}
+{{- $images := prepend .Values.agent.formerImages $image }}
+{{- /*
+This policy changes before the servers do, and the chart cannot know which agent they still inject. It therefore admits
+every image in the agent's repository. Enrolment checks the exact digest. The tag may not contain a slash, because
+"letterlock-agent:5000/other" names another registry.
+*/}}
+{{- $repository := regexReplaceAll "(:[^:/@]+)?(@.*)?$" $image "" }}
+{{- $inRepository := printf "^%s(:[\\w.-]+)?(@sha256:[0-9a-f]{64})?$" (regexQuoteMeta $repository) }}
 {{- $audience := "s.?serviceAccountToken.?audience.orValue('').startsWith('letterlock-%s:')" }}
 {{- $shape := dict "root" . "name" "shape" "operations" (list "CREATE") "resources" (list "pods")
   "variables" (list
@@ -67,8 +75,8 @@ costs the API server a third as much as running the validations.
       "message" "letterlock: a volume may not contain a boot token")
     (dict "expression" "object.spec.containers.all(c, c.name != 'letterlock-agent')"
       "message" "letterlock: a regular container may not have the agent's name")
-    (dict "expression" "variables.agents.all(c, c.image in variables.agentImages)"
-      "message" "letterlock: the agent's image must be the chart's agent.image or one of its agent.formerImages")
+    (dict "expression" (printf "variables.agents.all(c, c.image in variables.agentImages || c.image.matches(r'%s'))" $inRepository)
+      "message" "letterlock: the agent's image must be in the repository of the chart's agent.image, or be one of its agent.formerImages")
     (dict "expression" "size(variables.agents) == 0 || !(object.spec.?hostPID.orValue(false) || object.spec.?hostIPC.orValue(false) || object.spec.?hostNetwork.orValue(false) || object.spec.?shareProcessNamespace.orValue(false))"
       "message" "letterlock: a pod with an agent may not use hostPID, hostIPC, hostNetwork or shareProcessNamespace")) }}
 {{ include "letterlock.policy" $shape }}

@@ -34,6 +34,26 @@ replaces its own replicas. The second account belongs to "helm test".
     "message" "letterlock: the service may delete only its own replicas, and pods with an agent and a controller that cannot start")) }}
 {{ include "letterlock.policy" $deletes }}
 ---
+{{- /*
+The service pauses its own rollout, and RBAC cannot limit that permission to the partition. A partition of "replicas"
+would make an upgrade look complete although no pod was replaced. The second account belongs to "helm test".
+*/}}
+{{- $same := "dyn(object).%[1]s.all(k, k in %[2]s || (k in dyn(oldObject).%[1]s && dyn(object).%[1]s[k] == dyn(oldObject).%[1]s[k])) && dyn(oldObject).%[1]s.all(k, k in %[2]s || k in dyn(object).%[1]s)" }}
+{{- $paused := "letterlock.dev/paused-revision" }}
+{{- $rollout := dict "root" . "name" "server-rollout" "namespace" $ns "group" "apps" "operations" (list "UPDATE") "resources" (list "statefulsets")
+  "conditions" (list (dict "name" "is-service" "expression" (printf "request.userInfo.username in ['%s', 'system:serviceaccount:%s:letterlock-test']" (include "letterlock.serverUser" .) $ns)))
+  "variables" (list
+    (dict "name" "annotations" "expression" "object.metadata.?annotations.orValue({})")
+    (dict "name" "annotationsBefore" "expression" "oldObject.metadata.?annotations.orValue({})"))
+  "validations" (list
+    (dict "expression" (printf "%s && %s" (printf $same "spec" "['updateStrategy']") (printf $same "metadata" "['annotations', 'generation', 'managedFields', 'resourceVersion']"))
+      "message" "letterlock: the service may change only the partition of its StatefulSet")
+    (dict "expression" (printf "variables.annotations.all(k, k == '%[1]s' || (k in variables.annotationsBefore && variables.annotations[k] == variables.annotationsBefore[k])) && variables.annotationsBefore.all(k, k == '%[1]s' || k in variables.annotations)" $paused)
+      "message" (printf "letterlock: the service may change only the annotation %s of its StatefulSet" $paused))
+    (dict "expression" "object.spec.updateStrategy.type == oldObject.spec.updateStrategy.type && dyn(object).spec.updateStrategy.?rollingUpdate.?maxUnavailable.orValue(1) == dyn(oldObject).spec.updateStrategy.?rollingUpdate.?maxUnavailable.orValue(1) && object.spec.updateStrategy.?rollingUpdate.?partition.orValue(0) < object.spec.replicas"
+      "message" "letterlock: the service may only set a partition below the number of replicas")) }}
+{{ include "letterlock.policy" $rollout }}
+---
 {{- $secrets := dict "root" . "name" "server-secrets" "namespace" $ns "operations" (list "CREATE" "UPDATE") "resources" (list "secrets")
   "validations" (list (dict
     "expression" (printf "object.?type.orValue('') != 'kubernetes.io/service-account-token' || (request.userInfo.username != '%s' && !(object.metadata.?annotations['kubernetes.io/service-account.name'].orValue('') in ['%s', '%s', '%s', '%s']))" (include "letterlock.serverUser" .) $name (include "letterlock.webhookCa" .) (include "letterlock.publisher" .) (include "letterlock.unsealer" .))

@@ -47,6 +47,12 @@ rules:
     resources: [pods/ephemeralcontainers]
     resourceNames: [letterlock-server-0]
     verbs: [patch]
+  {{- if .Values.policies.enabled }}
+  - apiGroups: [apps]
+    resources: [statefulsets]
+    resourceNames: [letterlock-server]
+    verbs: [patch]
+  {{- end }}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding

@@ -52,7 +52,7 @@ const faults: readonly {
       pods: [buildServerPodObject('letterlock-server-0'), unreadyPod],
       events: [{ reason: 'ImageNotListed', involvedObject: { uid: unreadyPod.metadata.uid } }],
     }),
-    level: 'warn',
+    level: 'fail',
     check: 'server images',
     found: `letterlock-server-1 (${serverDigest})`,
   },

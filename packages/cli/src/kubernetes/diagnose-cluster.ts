@@ -4,10 +4,11 @@
  * reject.
  * @module
  */
-import { agentContainerName, audiencePrefixes, clockInDoubtReason, unlistedImageReason } from '@letterlock/protocol';
+import { agentContainerName, audiencePrefixes, clockInDoubtReason } from '@letterlock/protocol';
 import { CommandError } from '../errors/exit-status.ts';
 import { suggestKubectl } from '../errors/suggested-commands.ts';
 import { fail, ok, warn, type Finding } from '../terminal/findings.ts';
+import { blockedUpgradeCheck } from './doctor/blocked-upgrade.ts';
 import type { ClusterCheck, Examined } from './doctor/cluster-check.ts';
 import { operationChecks } from './doctor/operation-checks.ts';
 import { healthPort, readServerMetrics } from './doctor/server-metrics.ts';
@@ -18,7 +19,6 @@ import {
   findWebhooks,
   injectKey,
   isReady,
-  findServerImage,
   listServerPods,
   type Metadata,
   type Pod,
@@ -33,11 +33,6 @@ interface Policy {
     readonly policyName?: string;
     readonly validationActions?: readonly string[];
   };
-}
-
-interface PodEvent {
-  readonly reason?: string;
-  readonly involvedObject?: { readonly uid?: string };
 }
 
 interface NodeLease {
@@ -60,6 +55,7 @@ export const admissionPolicyNames = [
   'publish',
   'server-deletes',
   'server-pods',
+  'server-rollout',
   'server-secrets',
   'server-token',
   'shape',
@@ -104,7 +100,7 @@ export async function diagnoseCluster(kubectl: Kubectl, now: () => number): Prom
     readServerMetrics: () => (metrics ??= readServerMetrics(kubectl, servers)),
   };
   const checks: readonly ClusterCheck[] = [
-    { name: 'server images', run: async () => [await checkServerImages(kubectl, installation)] },
+    blockedUpgradeCheck,
     { name: 'warnings', run: () => checkWarnings(kubectl, servers) },
     ...operationChecks,
     { name: 'webhook', run: () => checkWebhook(kubectl) },
@@ -134,30 +130,6 @@ function checkReplicas({ metadata, spec, status }: StatefulSet): Finding {
   return ready === 0 ? fail('server', found, fix) : warn('server', found, fix);
 }
 
-/**
- * Finds replicas that stay sealed only because their image is not on the admins' allowlist of server images. Unsealed
- * replicas normally unseal a new replica, but they refuse a replica whose image is not listed. Such a replica reports
- * the refusal in a Kubernetes event, which is retained for an hour.
- */
-async function checkServerImages(kubectl: Kubectl, installation: StatefulSet): Promise<Finding> {
-  const check = 'server images';
-  const namespace = installation.metadata.namespace ?? '';
-  const [events, pods] = await Promise.all([
-    list<PodEvent>(kubectl, ['events', '-n', namespace, `--field-selector=reason=${unlistedImageReason}`]),
-    listServerPods(kubectl, installation),
-  ]);
-  const isRefused = ({ metadata }: Pod): boolean =>
-    events.some(({ reason, involvedObject }) => reason === unlistedImageReason && involvedObject?.uid === metadata.uid);
-  const refused = pods.filter((pod) => !isReady(pod) && isRefused(pod));
-  if (refused.length === 0) return ok(check, 'no replica is blocked by the image allowlist');
-  const digests = [...new Set(pods.flatMap((pod) => findServerImage(pod) ?? []))].toSorted();
-  const named = refused.map((pod) => `${pod.metadata.name} (${findServerImage(pod) ?? 'not running'})`).join(', ');
-  return warn(
-    check,
-    `these replicas stay sealed because their image is not on the allowlist: ${named}`,
-    `a quorum of admins must run: letterlock quorum images ${digests.join(' ')} --file images.signed; or unseal manually: letterlock unseal`,
-  );
-}
 
 const knownWarnings: Readonly<Record<string, { readonly found: string; readonly fix: string }>> = {
   store_outdated: {

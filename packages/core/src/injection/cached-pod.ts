@@ -13,6 +13,7 @@ import {
   isRunning,
   asItems,
   kubernetesGroup,
+  releaseAnnotations,
   type Fields,
 } from '@letterlock/protocol';
 import { findAwaitedSecrets, isKubeletTooOld, type AwaitedSecrets } from './awaited-secrets.ts';
@@ -124,7 +125,7 @@ function trimCondition(condition: Fields): readonly Fields[] {
 
 function isUsedAnnotation(annotation: string): boolean {
   return (
-    annotation.startsWith(`${kubernetesGroup}/`) || [mirrorAnnotation, derivedKeepersAnnotation].includes(annotation)
+    annotation.startsWith(`${kubernetesGroup}/`) || [mirrorAnnotation, derivedKeepersAnnotation, releaseAnnotations.agent].includes(annotation)
   );
 }
 

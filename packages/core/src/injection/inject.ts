@@ -2,7 +2,7 @@
  * Adds the agent and everything that it needs to a pod. Injecting an already injected pod changes nothing.
  * @module
  */
-import { agentContainerName, agentVolumes, asItems, meshProxies } from '@letterlock/protocol';
+import { agentContainerName, agentVolumes, asItems, meshProxies, releaseAnnotations } from '@letterlock/protocol';
 import {
   buildAgentContainer,
   buildAgentVolumes,
@@ -61,6 +61,7 @@ export function inject(decided: Injection, settings: InjectionSettings): Pod {
         ...pod.metadata?.annotations,
         [statusAnnotation]: injectedStatus,
         [mountedForAnnotation]: placement.bindings.join(','),
+        ...(settings.release === undefined ? {} : { [releaseAnnotations.agent]: settings.release }),
       },
     },
     spec: {

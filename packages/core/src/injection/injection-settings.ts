@@ -14,6 +14,8 @@ export interface InjectionSettings {
    */
   readonly instanceKey: string | undefined;
   readonly image: string;
+  /** The signed release that lists `image`. The webhook copies it into each pod, for servers and keepers to verify. */
+  readonly release?: string | undefined;
   readonly imagePullPolicy: 'Always' | 'IfNotPresent' | 'Never';
   /** The names of Secrets, in each pod's own namespace, with credentials for pulling the agent's image. */
   readonly imagePullSecrets?: readonly string[];

@@ -1,2 +1,3 @@
 /** Exports the management of release keys and of the lowest accepted release number. @module */
 export { readReleasePolicy, Releases } from './releases.ts';
+export { readImageApprovals, type ImageApprovals } from './image-approvals.ts';

@@ -9,6 +9,7 @@ export {
   putBootImages,
   putReleaseRules,
   readBootImages,
+  readPeerMode,
   readReleaseRules,
   systemPaths,
   toReleasePolicy,

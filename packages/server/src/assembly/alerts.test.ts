@@ -353,6 +353,19 @@ describe('the alerts fire for', () => {
     expect(listFiring(scrapes)).toContain('LetterlockPodsNotInjected');
   });
 
+  test('a replica whose image is not approved, which does not fire the alert for sealed replicas', async () => {
+    const serve = (text: string) => `data:,${encodeURIComponent(`${text}\n#`)}`;
+    const sealed = 'letterlock_seal_state{state="sealed"} 1\nletterlock_unready{reason="image_not_listed"} 1';
+    for (const text of [
+      sealed,
+      'letterlock_seal_state{state="unsealed"} 1\nletterlock_upgrade_blocked{reason="release_key"} 1',
+    ]) {
+      const scrapes = new Scrapes(program);
+      await scrapes.take({ letterlock: serve(text) });
+      expect(listFiring(scrapes)).toEqual(['LetterlockUpgradeBlocked']);
+    }
+  });
+
   test('an admission policy that allows a request it must reject', async () => {
     const server = await start({ ...settings, ...inKubernetes }, { kubernetesApi: await guardedApi(false) });
     const scrapes = new Scrapes(program);

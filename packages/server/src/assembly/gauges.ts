@@ -8,6 +8,7 @@ import { serviceStates } from '@letterlock/protocol';
 import { Counter, Gauge, type Registry } from 'prom-client';
 import type { RunningAudit } from '../audit/run-audit.ts';
 import type { SinkStatus } from '../audit/sink-queue.ts';
+import { blockedReasons } from '../upgrades/follow-upgrades.ts';
 import type { OpenedKubernetes } from './open-kubernetes.ts';
 import { findUnreadyReasons, toReasonLabel, unreadyReasons, type ReadinessSources } from './readiness.ts';
 import type { ServerParts } from './server-parts.ts';
@@ -91,6 +92,14 @@ const gauges: Readonly<Record<string, readonly [help: string, read: Read, label?
     '1 for each admission policy that failed to reject a forbidden test request; reported only by the leader replica',
     ({ kubernetes }) => [...(kubernetes?.probeResults() ?? [])].map(([guard, isOpen]) => [guard, Number(isOpen)]),
     'guard',
+  ],
+  letterlock_upgrade_blocked: [
+    'Replicas that this replica refuses to unseal because of their image, by what is wrong with their signed release',
+    ({ kubernetes }) => {
+      const blocked = kubernetes?.listBlockedReplicas() ?? [];
+      return blockedReasons.map((reason) => [reason, blocked.filter((each) => each === reason).length]);
+    },
+    'reason',
   ],
   letterlock_seal_state: [
     '1 for the current state of this replica, such as sealed or unsealed, and 0 for the other states',

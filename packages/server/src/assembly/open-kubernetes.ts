@@ -7,7 +7,7 @@ import { unlistedImageReason } from '@letterlock/protocol';
 import type { Config } from '../config/config.ts';
 import { createConfigError, describeUnreadableFile } from '../config/faults.ts';
 import { listHosts } from '../process/address.ts';
-import { repeat } from '../process/background.ts';
+import { repeat, type RunningTask } from '../process/background.ts';
 import type { ApiClient } from '../kube/api-client.ts';
 import { Controller } from '../controllers/controller.ts';
 import { recordEnrolmentAlarm } from '../controllers/pod-lifecycle/enrolment-alarm.ts';
@@ -26,6 +26,7 @@ import { Lease, leaseEveryMilliseconds } from '../kube/lease.ts';
 import type { ServerParts } from './server-parts.ts';
 import { createPodTokenVerifier } from '../pod-identity/signed-pod.ts';
 import { createUnsealedSources } from '../controllers/unsealed-sources.ts';
+import { createUpgradeFollower, followUpgrades, type BlockedReplica } from '../upgrades/follow-upgrades.ts';
 import { drainReplica } from '../webhook/drain-replica.ts';
 import { runReplicaMonitor, type RunningMonitor } from '../webhook/monitor-replicas.ts';
 import { runWebhook, type RunningWebhook } from '../webhook/run-webhook.ts';
@@ -44,6 +45,8 @@ export interface OpenedKubernetes {
   readonly probeResults: () => ProbeResults;
   /** Records an event on a replica's pod if that replica stays sealed because its image is not on the allowlist. */
   readonly replicaRefused: (replica: RefusedReplica) => void;
+  /** Returns why each replica that blocks an upgrade has no accepted release. The list is empty while sealed. */
+  readonly listBlockedReplicas: () => readonly string[];
   /** Returns the webhook, or undefined before `start` or if no webhook is configured. */
   readonly webhook: () => RunningWebhook | undefined;
   /** Returns whether a webhook is configured but this replica cannot admit pods yet. */
@@ -116,8 +119,29 @@ export function openKubernetes(parts: ServerParts, api: ApiClient | undefined): 
     settings: injection === undefined ? [] : listAcceptedSettings(injection, kubernetes.formerAgentImages),
     imageDigests: kubernetes.agentDigests,
   };
-  const forms = (): AcceptedAgentConfigs => written;
-  const controller = new Controller({
+  const reportBlocked = ({ name, uid, image, says }: BlockedReplica): void =>
+    events.record(
+      { namespace, name, uid },
+      {
+        reason: unlistedImageReason,
+        message: `This replica stays sealed because its image ${image} is not on the allowlist, and ${says}. Revert the upgrade, or set the chart value release.images to a release that an approved key signed. Or a quorum of admins can run "letterlock quorum images DIGEST --file images.signed" with all digests of the server images, which "letterlock image digests" prints. Or unseal the replica manually: "letterlock unseal"`,
+      },
+    );
+  const upgrades = createUpgradeFollower({
+    api,
+    namespace,
+    pod,
+    log,
+    configured: written,
+    readApprovals: () => services?.readApprovals(),
+    container: config.peers.length > 1 ? config.attest?.kubernetes?.container : undefined,
+    mayPause: kubernetes.guards,
+    onAgentsChanged: () => controller.refresh(),
+    onBlocked: reportBlocked,
+  });
+  let upgradeTask: RunningTask | undefined;
+  const { forms } = upgrades;
+  const controller: Controller = new Controller({
     api,
     log,
     store: parts.storage.store,
@@ -151,6 +175,7 @@ export function openKubernetes(parts: ServerParts, api: ApiClient | undefined): 
     alarmed: (alarm) => recordEnrolmentAlarm(events, alarm),
     unsealed: (unsealedServices) => {
       services = unsealedServices;
+      upgradeTask?.runNow();
       controller.refresh();
     },
     rotated: () => controller.trustChanged(),
@@ -159,6 +184,7 @@ export function openKubernetes(parts: ServerParts, api: ApiClient | undefined): 
   const components = new AsyncDisposableStack();
   let webhook: RunningWebhook | undefined;
   let monitor: RunningMonitor | undefined;
+  const isSealed = (): boolean => installation.state === 'sealed';
   let policyProbes: RunningPolicyProbes | undefined;
   return {
     ports,
@@ -166,17 +192,13 @@ export function openKubernetes(parts: ServerParts, api: ApiClient | undefined): 
     countEnvelopes: () => (lease.isLeading ? controller.countEnvelopes() : undefined),
     probeResults: () => policyProbes?.outcomes() ?? new Map(),
     replicaRefused({ attested: { instance: uid, name, image }, reason, release }) {
-      if (reason !== imageReason || name === undefined) return;
-      events.record(
-        { namespace, name, uid },
-        {
-          reason: unlistedImageReason,
-          message: `This replica stays sealed because its image ${image} is not on the allowlist, and ${release?.says}. Revert the upgrade, or set the chart value release.images to a release that an approved key signed. Or a quorum of admins can run "letterlock quorum images DIGEST --file images.signed" with all digests of the server images, which "letterlock image digests" prints. Or unseal the replica manually: "letterlock unseal"`,
-        },
-      );
+      if (reason === imageReason && name !== undefined) reportBlocked({ name, uid, image, says: release?.says });
     },
+    listBlockedReplicas: upgrades.listBlocked,
     webhook: () => webhook,
-    isWebhookStarting: () => webhook !== undefined && (!webhook.isServing() || monitor?.hasJoined() === false),
+    // A sealed replica may stay out of the webhook's Service on purpose.
+    isWebhookStarting: () =>
+      webhook !== undefined && (!webhook.isServing() || (monitor?.hasJoined() === false && !isSealed())),
     async drain() {
       if (monitor !== undefined) await drainReplica({ monitor, webhook, log });
     },
@@ -198,6 +220,9 @@ export function openKubernetes(parts: ServerParts, api: ApiClient | undefined): 
       });
       controller.start();
       components.defer(() => controller.stop());
+      upgradeTask = followUpgrades(upgrades, log);
+      upgradeTask.runNow();
+      components.defer(upgradeTask);
       if (kubernetes.guards) {
         const probeOptions = { api, namespace, pod, trustDomain, log };
         policyProbes = runPolicyProbes(() => probePolicies(probeOptions), isLeading, log);
@@ -206,7 +231,7 @@ export function openKubernetes(parts: ServerParts, api: ApiClient | undefined): 
       const { webhook: address, health } = config.listen;
       if (health !== undefined && config.peers.length > 1) {
         const canAdmit = (): boolean => webhook?.isServing() === true && controller.hasBindings;
-        monitor = runReplicaMonitor({ api, namespace, pod, canAdmit, port: health.port, clock, log });
+        monitor = runReplicaMonitor({ api, namespace, pod, canAdmit, isSealed, port: health.port, clock, log });
         components.defer(monitor.stop);
       }
       if (address === undefined || injection === undefined) return;

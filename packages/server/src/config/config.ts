@@ -155,6 +155,7 @@ function buildInjectionSettings(
     // With the in-memory store, that key changes at each restart, and running pods must accept the new key.
     instanceKey: settings.store === 'etcd' ? settings.pinnedInstanceKey : undefined,
     image: agent.image,
+    ...(agent.release === undefined ? {} : { release: agent.release }),
     imagePullPolicy: agent.imagePullPolicy,
     ...(agent.imagePullSecrets.length === 0 ? {} : { imagePullSecrets: agent.imagePullSecrets }),
     startupCommand: agent.startupCommand,

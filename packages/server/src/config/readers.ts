@@ -44,6 +44,7 @@ function orNone<T>(read: SettingReader<T>): SettingReader<T | undefined> {
 
 export const nonEmptyText = matching(/^[^]+$/, 'non-empty text');
 export const imageName = matching(/^[^]{1,512}$/, 'an image name');
+export const signedRelease = matching(/^[\w-]+\.[\w-]+\.[\w-]+$/, 'the output of "letterlock release sign"');
 export const namespaceName = matching(/^[a-z0-9](?:[a-z0-9-]{0,61}[a-z0-9])?$/, 'a namespace');
 export const objectName = matching(/^[a-z0-9](?:[a-z0-9.-]{0,251}[a-z0-9])?$/, 'a valid Kubernetes object name');
 export const thumbprint = matching(/^[A-Za-z0-9_-]{42}[AEIMQUYcgkosw048]$/, 'a thumbprint of 43 characters');

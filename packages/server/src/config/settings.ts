@@ -295,6 +295,10 @@ export const settings = {
     maxItems: 16,
     help: 'Agent images of earlier releases, exactly as written in running pods. Pods that still use these images continue to receive secrets.',
   },
+  'kubernetes.agent.release': {
+    read: readers.signedRelease,
+    help: 'Signed release that lists the agent image, from "letterlock release sign". It is copied into each injected pod, so that the servers of other releases accept that pod.',
+  },
   'kubernetes.agent.imagePullPolicy': {
     read: oneOf('Always', 'IfNotPresent', 'Never'),
     default: defaultInjectionSettings.imagePullPolicy,

@@ -6,6 +6,7 @@ import type {
   BindingKeys,
   BindingKeySweeper,
   EnrolmentAlarm,
+  ImageApprovals,
   LiveBindings,
   RestartPorts,
   RetainedBindings,
@@ -62,6 +63,8 @@ export interface KubernetesServices {
   readonly bindingKeys: BindingKeys;
   readonly keySweeper: BindingKeySweeper;
   readonly retained: RetainedBindings;
+  /** Reads the server images and the releases that the admins have approved. */
+  readonly readApprovals: () => Promise<ImageApprovals>;
   readonly authorities: WorkloadAuthorities;
   /**
    * The public half of the service's signing key (the instance key). Agents read it from the ConfigMap

@@ -7,6 +7,7 @@ import {
   BindingKeys,
   BindingKeySweeper,
   EnvelopeKeys,
+  readImageApprovals,
   RetainedBindings,
   SecondFactor,
   TokenWriters,
@@ -128,6 +129,7 @@ export function openWorkloads(
     tokenWriters,
     bindingKeys,
     retained,
+    readApprovals: () => readImageApprovals(store, barrier),
     keySweeper: new BindingKeySweeper({ ...common, retained }),
     instanceKey,
   };

@@ -31,12 +31,13 @@ async function serving(): Promise<Readonly<Record<string, boolean>>> {
   );
 }
 
-const createMonitor = (number: number, canAdmit = () => true) =>
+const createMonitor = (number: number, canAdmit = () => true, isSealed = () => false) =>
   createReplicaMonitor({
     api,
     namespace,
     pod: `letterlock-server-${number}`,
     canAdmit,
+    isSealed,
     responds: async (address) => !gone.has(address),
     nowSeconds: () => nowSeconds,
     log: pino({ enabled: false }),
@@ -193,6 +194,7 @@ test('polls the health listener of each peer, and removes the peer that refuses 
     namespace,
     pod,
     canAdmit: () => true,
+    isSealed: () => false,
     port,
     clock,
     log,
@@ -202,4 +204,50 @@ test('polls the health listener of each peer, and removes the peer that refuses 
   await stop();
   server.close();
   expect(new Set(paths)).toEqual(new Set(['/livez']));
+});
+
+describe('a sealed replica', () => {
+  const own = 'letterlock-server-1';
+
+  /** Replaces a pod. `state` lists its revision, and any of the words `ready` and `away`. */
+  async function replacePod(number: number, state: string): Promise<void> {
+    const name = `letterlock-server-${number}`;
+    const [revision, ...words] = state.split(' ');
+    const mode = words.includes('away') ? 'durable-away' : 'durable';
+    const labels = { 'letterlock.dev/mode': mode, 'controller-revision-hash': revision };
+    const conditions = [{ type: 'Ready', status: words.includes('ready') ? 'True' : 'False' }];
+    await api.send({ method: 'DELETE', path: buildApiPath({ ...place, name }) });
+    const body = { metadata: { name, labels }, status: { podIP: name, conditions } };
+    await api.send({ method: 'POST', path: buildApiPath(place), body });
+  }
+
+  test.each([
+    { name: 'a ready replica has another revision', pods: ['new away', 'new away', 'old ready'], serves: false },
+    { name: 'it joined before a lower ordinal of another revision', pods: ['old', 'new', 'new'], serves: false },
+    { name: 'only a higher ordinal has another revision', pods: ['old', 'old away', 'new'], serves: true },
+    { name: 'the replicas of another revision do not serve it', pods: ['old away', 'new away', 'new'], serves: true },
+    { name: 'all replicas have one revision', pods: ['old ready', 'old away', 'old ready'], serves: true },
+  ])('serves the webhook: $serves, if $name', async ({ pods, serves }) => {
+    for (const [number, state] of pods.entries()) await replacePod(number, state);
+    const monitor = createMonitor(1, undefined, () => true);
+    await monitor.check();
+    expect([(await serving())[own], monitor.hasJoined()]).toEqual([serves, serves]);
+  });
+
+  test.each([
+    { name: 'it is unsealed', staysSealed: false, lost: [] },
+    { name: 'the other revision stops responding', staysSealed: true, lost: ['letterlock-server-0'] },
+  ])('joins the Service during a rollout once $name', async ({ staysSealed, lost }) => {
+    for (const [number, state] of ['old ready', 'new away', 'new away'].entries()) await replacePod(number, state);
+    let isSealed = true;
+    const monitor = createMonitor(1, undefined, () => isSealed);
+    gone = new Set(lost);
+    await monitor.check();
+    expect(await api.send({ method: 'GET', path: buildApiPath({ ...place, name: own }) })).toMatchObject({
+      metadata: { labels: { 'letterlock.dev/mode': 'durable-waiting' } },
+    });
+    isSealed = staysSealed;
+    await monitor.check();
+    expect((await serving())[own]).toBe(true);
+  });
 });

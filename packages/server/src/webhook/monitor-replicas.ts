@@ -6,6 +6,9 @@
  * `-away` at the end of the label's value, which excludes the pod. The replica removes the suffix once its webhook
  * works, and restores the suffix before it stops.
  *
+ * During a rollout, a sealed replica leaves admission to the replicas of the other revision. Otherwise, a replica whose
+ * image is not approved would inject an agent that the serving replicas refuse.
+ *
  * The replicas also remove an unresponsive peer from the Service, and force-delete the peer's pod if its node is gone.
  * Kubernetes needs 40 s to notice a lost node, and never replaces a StatefulSet's pod on such a node by itself.
  * Force-deleting is safe, because all shared state is in the store.
@@ -13,10 +16,9 @@
  * @module
  */
 import type { Clock } from '@letterlock/core';
-import { kubernetesGroup } from '@letterlock/protocol';
 import type { Logger } from 'pino';
 import { contentTypes, buildApiPath, ignoreStatus, type ApiClient } from '../kube/api-client.ts';
-import { getList, getField, readObject } from '../kube/kubernetes-object.ts';
+import { listServerPods, modeLabel, type ServerPod } from '../kube/server-pods.ts';
 import { repeat } from '../process/background.ts';
 
 export interface ReplicaMonitorOptions {
@@ -26,6 +28,8 @@ export interface ReplicaMonitorOptions {
   readonly pod: string;
   /** Whether this replica's webhook is listening and has loaded the SecretBindings. */
   readonly canAdmit: () => boolean;
+  /** Whether this replica is sealed. */
+  readonly isSealed: () => boolean;
   /** Checks whether the replica at this IP address responds within a short timeout. */
   readonly responds: (address: string) => Promise<boolean>;
   readonly nowSeconds: () => number;
@@ -40,7 +44,7 @@ export interface ReplicaMonitor {
    */
   readonly check: () => Promise<boolean>;
   /**
-   * Returns whether this replica has ever added itself to the webhook's Service. It also returns true if the replica's
+   * Returns whether this replica has added itself to the webhook's Service. It also returns true if the replica's
    * pod lacks the label `letterlock.dev/mode`, because the replica joins and leaves the Service by changing that label.
    */
   readonly hasJoined: () => boolean;
@@ -53,22 +57,19 @@ export interface ReplicaMonitor {
   readonly leave: () => Promise<boolean>;
 }
 
-interface Replica {
-  readonly name: string;
-  readonly uid: string;
-  readonly address: string | undefined;
+interface Replica extends ServerPod {
   /**
-   * The value of the pod's `letterlock.dev/mode` label, without the suffix `-away` that takes the pod out of the
+   * The value of the pod's `letterlock.dev/mode` label, without the suffix that takes the pod out of the
    * webhook's Service.
    */
   readonly mode: string;
   readonly isAway: boolean;
-  readonly deletionTimestamp: string | undefined;
 }
 
-/** The webhook's Service selects pods by this label. */
-const modeLabel = `${kubernetesGroup}/mode`;
 const awaySuffix = '-away';
+/** The suffix of a sealed replica that stays out on purpose. Servers of older releases would remove `-away` from it. */
+const waitingSuffix = '-waiting';
+const suffixes = /(?:-away|-waiting)+$/;
 const missesUntilAway = 2;
 /**
  * How long a terminating replica's pod may remain after its grace period before it is force-deleted. A working kubelet
@@ -79,7 +80,6 @@ const overdueSeconds = 30;
 export function createReplicaMonitor(options: ReplicaMonitorOptions): ReplicaMonitor {
   const { api, namespace, pod, log } = options;
   const place = { apiVersion: 'v1', resource: 'pods', namespace };
-  const statefulSet = pod.replace(/-\d+$/, '');
   let misses: ReadonlyMap<string, number> = new Map();
   let own: Replica | undefined;
   let hasJoined = false;
@@ -87,9 +87,15 @@ export function createReplicaMonitor(options: ReplicaMonitorOptions): ReplicaMon
   async function check(): Promise<boolean> {
     const replicas = await list();
     own = replicas.find(({ name }) => name === pod);
+    const members = replicas.filter(({ uid, isAway }) => !isAway && (misses.get(uid) ?? 0) === 0);
+    const isYielding = own !== undefined && options.isSealed() && members.some((peer) => takesPrecedence(peer, own!));
+    if (isYielding) {
+      hasJoined = false;
+      if (!own!.labels[modeLabel]!.endsWith(waitingSuffix)) await setSuffix(own!, waitingSuffix);
+    }
     // A replica adds only itself to the webhook's Service, because it cannot tell whether another replica's webhook
     // works. It checks only the other replica's health listener, which also responds during startup and shutdown.
-    if (options.canAdmit() && (own?.isAway !== true || (await setAway(own, false)))) hasJoined = true;
+    if (!isYielding && options.canAdmit() && (own?.isAway !== true || (await setSuffix(own, '')))) hasJoined = true;
     const results = await Promise.all(replicas.map(async (replica) => ({ replica, isUp: await isUp(replica) })));
     misses = new Map(results.map(({ replica: { uid }, isUp: up }) => [uid, up ? 0 : (misses.get(uid) ?? 0) + 1]));
     const present = results.filter((result) => result.isUp).map(({ replica }) => replica);
@@ -102,22 +108,10 @@ export function createReplicaMonitor(options: ReplicaMonitorOptions): ReplicaMon
   }
 
   async function list(): Promise<readonly Replica[]> {
-    // Resource version 0 lets the API server respond from its cache.
-    const query = { resourceVersion: '0', labelSelector: modeLabel };
-    const response = await api.send({ method: 'GET', path: buildApiPath(place), query });
-    const replicas = getList(response, 'items').flatMap((item): Replica[] => {
-      const object = readObject(item);
-      if (object === undefined) return [];
-      const { name, uid, labels, deletionTimestamp } = object.metadata;
-      const label = labels?.[modeLabel];
-      if (label === undefined || name.replace(/-\d+$/, '') !== statefulSet) return [];
-      const podIp = getField(object, 'status', 'podIP');
-      const address = typeof podIp === 'string' ? podIp : undefined;
-      const isAway = label.endsWith(awaySuffix);
-      const mode = isAway ? label.slice(0, -awaySuffix.length) : label;
-      return [{ name, uid, mode, isAway, deletionTimestamp, address }];
+    return (await listServerPods(api, namespace, pod)).map((replica) => {
+      const label = replica.labels[modeLabel]!;
+      return { ...replica, isAway: suffixes.test(label), mode: label.replace(suffixes, '') };
     });
-    return replicas.toSorted((left, right) => (left.name < right.name ? -1 : 1));
   }
 
   async function isUp({ name, address }: Replica): Promise<boolean> {
@@ -126,7 +120,7 @@ export function createReplicaMonitor(options: ReplicaMonitorOptions): ReplicaMon
 
   async function removePeer(replica: Replica): Promise<void> {
     const { name, uid, isAway, deletionTimestamp } = replica;
-    if (!isAway) await setAway(replica, true);
+    if (!isAway) await setSuffix(replica, awaySuffix);
     if (deletionTimestamp === undefined) return;
     if (options.nowSeconds() - Date.parse(deletionTimestamp) / 1000 < overdueSeconds) return;
     const body = { apiVersion: 'v1', kind: 'DeleteOptions', gracePeriodSeconds: 0, preconditions: { uid } };
@@ -138,15 +132,15 @@ export function createReplicaMonitor(options: ReplicaMonitorOptions): ReplicaMon
   }
 
   /**
-   * Changes a replica's pod label, to remove the replica from the webhook's Service if `isAway` is true, or else to add
-   * it. Returns false if the pod is gone.
+   * Changes a replica's pod label, to remove the replica from the webhook's Service, or to add it if the suffix is
+   * empty. Returns false if the pod is gone.
    */
-  async function setAway({ name, uid, mode }: Replica, isAway: boolean): Promise<boolean> {
-    const body = { metadata: { uid, labels: { [modeLabel]: isAway ? `${mode}${awaySuffix}` : mode } } };
+  async function setSuffix({ name, uid, mode }: Replica, suffix: string): Promise<boolean> {
+    const body = { metadata: { uid, labels: { [modeLabel]: `${mode}${suffix}` } } };
     const path = buildApiPath({ ...place, name });
     const patched = await unlessReplaced(api.send({ method: 'PATCH', path, contentType: contentTypes.merge, body }));
     if (patched === undefined) return false;
-    log.info({ pod: name, isServing: !isAway }, 'Changed which replicas serve the webhook');
+    log.info({ pod: name, isServing: suffix === '' }, 'Changed which replicas serve the webhook');
     return true;
   }
 
@@ -155,8 +149,17 @@ export function createReplicaMonitor(options: ReplicaMonitorOptions): ReplicaMon
     hasJoined: () => hasJoined,
     // Write the label even if the replica already appears to be out of the Service, because the cached pod list may be
     // stale.
-    leave: async () => own !== undefined && (await setAway(own, true)),
+    leave: async () => own !== undefined && (await setSuffix(own, awaySuffix)),
   };
+}
+
+/**
+ * Returns whether a sealed replica should leave admission to a peer. A ready replica comes first, and then the lower
+ * ordinal, because a rollout replaces that pod later. This order is total, so one replica always stays in the Service.
+ */
+function takesPrecedence(peer: Replica, own: Replica): boolean {
+  if (peer.revision === own.revision || peer.deletionTimestamp !== undefined) return false;
+  return peer.isReady === own.isReady ? peer.ordinal < own.ordinal : peer.isReady;
 }
 
 /** Awaits a request about a pod, and ignores the error if the pod is gone or its name now belongs to a newer pod. */

@@ -23,6 +23,7 @@ import {
 import { findAgentChanges, isAsWritten } from './agent-changes.ts';
 import { areSecretVolumesIsolated } from './check-secret-volumes.ts';
 import { describeChange } from './describe-change.ts';
+import { explainRefusedRelease, listReleasedDigests, type VerifyAgentRelease } from './released-agent.ts';
 
 /**
  * The agent configurations that may enrol. Earlier configurations are included, so that pods that were injected before
@@ -36,6 +37,8 @@ export interface AcceptedAgentConfigs {
    * accepted, but the image's name must still match one entry of `settings`.
    */
   readonly imageDigests: readonly string[];
+  /** If set, the agent images of signed releases are accepted too. A sealed server does not know the release keys. */
+  readonly verifyRelease?: VerifyAgentRelease;
 }
 
 export type InjectionCheck =
@@ -89,14 +92,13 @@ export type InjectionViolation = (typeof rules)[number][0];
 export function checkInjected(pod: Pod, imageId: string, forms: AcceptedAgentConfigs): InjectionCheck {
   const agents = (pod.spec.initContainers ?? []).filter(({ name }) => name === agentContainerName);
   const subject: Subject = { pod, imageId, forms, agents };
-  const violated = rules.find(([, isViolated]) => isViolated(subject));
-  if (violated === undefined) return { isInjected: true };
-  const [reason] = violated;
-  return {
-    isInjected: false,
-    reason,
-    ...(reason === 'agent_container' ? { change: describeClosestChange(subject) } : {}),
-  };
+  const check = applyRules(subject);
+  if (check.isInjected || forms.verifyRelease === undefined || agents[0] === undefined) return check;
+  const image = String(agents[0]['image']);
+  const imageDigests = listReleasedDigests(pod, image, forms.settings, forms.verifyRelease);
+  if (imageDigests.length === 0) return check;
+  const settings = forms.settings.map((each) => ({ ...each, image }));
+  return applyRules({ ...subject, forms: { settings, imageDigests } });
 }
 
 /** Lists the volumes that project a token whose audience starts with `prefix`. */
@@ -119,6 +121,17 @@ export function parseImageDigest(imageId: string): string | undefined {
   return digest.exec(imageId)?.[1];
 }
 
+function applyRules(subject: Subject): InjectionCheck {
+  const violated = rules.find(([, isViolated]) => isViolated(subject));
+  if (violated === undefined) return { isInjected: true };
+  const [reason] = violated;
+  return {
+    isInjected: false,
+    reason,
+    ...(reason === 'agent_container' ? { change: describeClosestChange(subject) } : {}),
+  };
+}
+
 function findRequest(pod: Pod): PodRequest | undefined {
   const read = readAnnotations(pod);
   return 'request' in read ? read.request : undefined;
@@ -133,7 +146,11 @@ function describeClosestChange({ pod, agents, forms }: Subject): string {
   const [closest] = forms.settings
     .map((settings) => findAgentChanges(agents[0]!, buildAgentContainer(request, settings)))
     .toSorted((one, other) => one.length - other.length);
-  return describeChange(closest![0]!);
+  const change = closest![0]!;
+  const refusal = change.what === 'image' && forms.verifyRelease && explainRefusedRelease(pod, forms.verifyRelease);
+  return typeof refusal === 'string'
+    ? `image, because ${refusal}. Check the accepted releases with "letterlock release status"`
+    : describeChange(change);
 }
 
 function hasMatchingContainer({ pod, agents }: Subject, settings: InjectionSettings): boolean {

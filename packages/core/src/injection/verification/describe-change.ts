@@ -53,7 +53,7 @@ const maxChangeCharacters = 200;
 export function describeChange({ what, added }: AgentChange): string {
   const plain = what.replaceAll(/[^\w ./-]/g, '?').slice(0, maxChangeCharacters);
   if (plain === 'image') {
-    return "image. If a policy rewrites image names, add the rewritten name to agent.formerImages in the chart's values";
+    return "image. If the pod is from an unsigned release, or a policy rewrites image names, add the name in the pod to agent.formerImages in the chart's values";
   }
   const text = JSON.stringify(added ?? null);
   const neighbour = neighbours.find(({ mark }) => mark.test(text));

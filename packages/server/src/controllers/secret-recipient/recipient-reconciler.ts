@@ -45,16 +45,16 @@ type Named = readonly { readonly name: string }[];
  * Caches why the service would refuse each pod's agent, per version of the pod object. The cache is needed because a
  * binding evaluates all of its pods whenever one of them changes.
  */
-const refusals = new WeakMap<CachedPod, ObservedRefusal | undefined>();
+const refusals = new WeakMap<CachedPod, { readonly forms: AcceptedAgentConfigs; readonly refusal: ObservedRefusal | undefined }>();
 
 /**
  * Returns why the service would refuse to enrol a pod's agent, or undefined if the service would accept the agent.
- * @param forms - The accepted specs of the agent's container. They never change while this process runs, so the result
- * can be cached per pod object.
+ * @param forms - The accepted specs of the agent's container. The object is replaced when the admins change the accepted
+ * releases, which invalidates the cached result.
  */
 function findRefusalCached(object: CachedPod, forms: AcceptedAgentConfigs): ObservedRefusal | undefined {
-  if (!refusals.has(object)) refusals.set(object, findAgentRefusal(object, forms));
-  return refusals.get(object);
+  if (refusals.get(object)?.forms !== forms) refusals.set(object, { forms, refusal: findAgentRefusal(object, forms) });
+  return refusals.get(object)!.refusal;
 }
 
 function filterWantedBindings({ onlyBindings }: ObservedPod, all: Named): readonly string[] {
