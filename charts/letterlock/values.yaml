@@ -64,8 +64,8 @@ agent:
   # Secrets with credentials for the agent's registry, as `{name: …}`. They are added to every injected pod, and must
   # exist in that pod's namespace
   imagePullSecrets: []
-  # Agent images of earlier releases that the service still accepts, written as they appear in pod specs. Both running
-  # pods and new pods may use these images
+  # Agent images of earlier, unsigned releases that the service still accepts, written as they appear in pod specs. Both
+  # running pods and new pods may use these images
   formerImages: []
   # Digests of earlier agent images that running pods still use, including their per-platform digests. Once any digest
   # is listed, the service rejects agents with unlisted digests. Therefore, also set `agent.image.digest` or add the
@@ -361,7 +361,8 @@ restarts:
   recreateStuckPods: true
 # PodDisruptionBudgets, which limit disruption during node drains
 podDisruptionBudget:
-  # In durable mode, install PodDisruptionBudgets that allow one unavailable replica at a time
+  # In durable mode, install PodDisruptionBudgets that allow one unavailable replica at a time, and one more while an
+  # upgrade is paused
   enabled: true
 # The audit trail. It is always written to the store, and can also be copied to standard output, a file or a log
 # collector

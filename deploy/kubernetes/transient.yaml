@@ -1886,6 +1886,7 @@ spec:
   serviceName: letterlock-server
   # A sealed replica is not ready. The others must start anyway, so that admins can unseal them.
   podManagementPolicy: Parallel
+  # Do not set updateStrategy: the servers set its partition to pause an upgrade, and a GitOps tool would undo that.
   revisionHistoryLimit: 3
   selector:
     matchLabels:
@@ -2275,8 +2276,8 @@ spec:
       message: 'letterlock: a volume may not contain a boot token'
     - expression: object.spec.containers.all(c, c.name != 'letterlock-agent')
       message: 'letterlock: a regular container may not have the agent''s name'
-    - expression: variables.agents.all(c, c.image in variables.agentImages)
-      message: 'letterlock: the agent''s image must be the chart''s agent.image or one of its agent.formerImages'
+    - expression: variables.agents.all(c, c.image in variables.agentImages || c.image.matches(r'^letterlock-agent(:[\w.-]+)?(@sha256:[0-9a-f]{64})?$'))
+      message: 'letterlock: the agent''s image must be in the repository of the chart''s agent.image, or be one of its agent.formerImages'
     - expression: size(variables.agents) == 0 || !(object.spec.?hostPID.orValue(false) || object.spec.?hostIPC.orValue(false) || object.spec.?hostNetwork.orValue(false) || object.spec.?shareProcessNamespace.orValue(false))
       message: 'letterlock: a pod with an agent may not use hostPID, hostIPC, hostNetwork or shareProcessNamespace'
 ---
@@ -2430,6 +2431,49 @@ spec:
   validations:
     - expression: variables.isReplica || (variables.hasAgent && variables.hasController && !variables.hasStarted && (variables.hasNoSandbox || variables.hasConfigError))
       message: 'letterlock: the service may delete only its own replicas, and pods with an agent and a controller that cannot start'
+---
+# Source: letterlock/templates/policies/service.yaml
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: letterlock-server-rollout
+  labels:
+    app.kubernetes.io/name: letterlock
+    app.kubernetes.io/instance: letterlock
+    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: letterlock-0.1.0
+    app.kubernetes.io/component: guard
+spec:
+  failurePolicy: Fail
+  matchConstraints:
+    matchPolicy: Equivalent
+    namespaceSelector:
+      matchLabels:
+        kubernetes.io/metadata.name: letterlock-system
+    resourceRules:
+      - apiGroups: [ 'apps' ]
+        apiVersions: [ v1 ]
+        operations:
+          - UPDATE
+        resources:
+          - statefulsets
+        scope: Namespaced
+  matchConditions:
+    - expression: request.userInfo.username in ['system:serviceaccount:letterlock-system:letterlock-server', 'system:serviceaccount:letterlock-system:letterlock-test']
+      name: is-service
+  variables:
+    - expression: object.metadata.?annotations.orValue({})
+      name: annotations
+    - expression: oldObject.metadata.?annotations.orValue({})
+      name: annotationsBefore
+  validations:
+    - expression: dyn(object).spec.all(k, k in ['updateStrategy'] || (k in dyn(oldObject).spec && dyn(object).spec[k] == dyn(oldObject).spec[k])) && dyn(oldObject).spec.all(k, k in ['updateStrategy'] || k in dyn(object).spec) && dyn(object).metadata.all(k, k in ['annotations', 'generation', 'managedFields', 'resourceVersion'] || (k in dyn(oldObject).metadata && dyn(object).metadata[k] == dyn(oldObject).metadata[k])) && dyn(oldObject).metadata.all(k, k in ['annotations', 'generation', 'managedFields', 'resourceVersion'] || k in dyn(object).metadata)
+      message: 'letterlock: the service may change only the partition of its StatefulSet'
+    - expression: variables.annotations.all(k, k == 'letterlock.dev/paused-revision' || (k in variables.annotationsBefore && variables.annotations[k] == variables.annotationsBefore[k])) && variables.annotationsBefore.all(k, k == 'letterlock.dev/paused-revision' || k in variables.annotations)
+      message: 'letterlock: the service may change only the annotation letterlock.dev/paused-revision of its StatefulSet'
+    - expression: object.spec.updateStrategy.type == oldObject.spec.updateStrategy.type && dyn(object).spec.updateStrategy.?rollingUpdate.?maxUnavailable.orValue(1) == dyn(oldObject).spec.updateStrategy.?rollingUpdate.?maxUnavailable.orValue(1) && object.spec.updateStrategy.?rollingUpdate.?partition.orValue(0) < object.spec.replicas
+      message: 'letterlock: the service may only set a partition below the number of replicas'
 ---
 # Source: letterlock/templates/policies/service.yaml
 apiVersion: admissionregistration.k8s.io/v1
@@ -2762,6 +2806,22 @@ metadata:
     app.kubernetes.io/component: guard
 spec:
   policyName: letterlock-server-deletes
+  validationActions: [ Deny ]
+---
+# Source: letterlock/templates/policies/service.yaml
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: letterlock-server-rollout
+  labels:
+    app.kubernetes.io/name: letterlock
+    app.kubernetes.io/instance: letterlock
+    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: letterlock-0.1.0
+    app.kubernetes.io/component: guard
+spec:
+  policyName: letterlock-server-rollout
   validationActions: [ Deny ]
 ---
 # Source: letterlock/templates/policies/service.yaml

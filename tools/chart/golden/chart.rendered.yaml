@@ -92,6 +92,7 @@
 --- # rbac.authorization.k8s.io/v1 Role letterlock-system/letterlock-server
 # durable:
 #+ /rules: {"apiGroups":[""],"resources":["pods"],"resourceNames":["letterlock-server-0","letterlock-server-1","letterlock-server-2"],"verbs":["delete","patch"]}
+#+ /rules: {"apiGroups":["apps"],"resources":["statefulsets"],"resourceNames":["letterlock-server"],"verbs":["get","patch"]}
 # everything:
 #- /rules: {"apiGroups":[""],"resources":["pods"],"resourceNames":["letterlock-server-0","letterlock-server-1","letterlock-server-2"],"verbs":["delete","patch"]}
 #+ /rules: {"apiGroups":[""],"resources":["pods"],"resourceNames":["letterlock-server-0","letterlock-server-1","letterlock-server-2","letterlock-server-3","letterlock-server-4"],"verbs":["delete","patch"]}
@@ -118,6 +119,9 @@
 #+ /spec/template/metadata/annotations/letterlock.dev/configuration: "8bc2e303377af8fa27efb8025136185c5bdf92f44213d4a0628b047e13e7b780"
 #- /spec/template/metadata/annotations/cluster-autoscaler.kubernetes.io/safe-to-evict
 #- /spec/template/metadata/annotations/karpenter.sh/do-not-disrupt
+#+ /spec/template/spec/containers/server/env/LETTERLOCK_KUBERNETES_AGENT_IMAGE: {"name":"LETTERLOCK_KUBERNETES_AGENT_IMAGE","value":"letterlock-agent:0.1.0"}
+#+ /spec/template/spec/containers/server/env/LETTERLOCK_KUBERNETES_AGENT_DIGESTS: {"name":"LETTERLOCK_KUBERNETES_AGENT_DIGESTS","value":""}
+#+ /spec/template/spec/containers/server/env/LETTERLOCK_KUBERNETES_AGENT_FORMER_IMAGES: {"name":"LETTERLOCK_KUBERNETES_AGENT_FORMER_IMAGES","value":""}
 #+ /spec/template/spec/containers/server/volumeMounts/etcd: {"name":"etcd","mountPath":"/etc/letterlock/etcd","readOnly":true}
 #+ /spec/template/spec/volumes/etcd: {"name":"etcd","secret":{"secretName":"letterlock-etcd-client-tls","defaultMode":440,"items":[{"key":"ca.crt","path":"ca.crt"},{"key":"tls.crt","path":"tls.crt"},{"key":"tls.key","path":"tls.key"}]}}
 #+ /spec/template/spec/tolerations: [{"effect":"NoExecute","key":"node.kubernetes.io/not-ready","operator":"Exists","tolerationSeconds":30},{"effect":"NoExecute","key":"node.kubernetes.io/unreachable","operator":"Exists","tolerationSeconds":30}]
@@ -135,6 +139,9 @@
 #+ /spec/template/spec/containers/server/image: "registry.example/team/letterlock-server@sha256:aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa"
 #+ /spec/template/spec/containers/server/imagePullPolicy: "Always"
 #+ /spec/template/spec/containers/server/args: "--quotas-live-wraps-per-identity=1000"
+#+ /spec/template/spec/containers/server/env/LETTERLOCK_KUBERNETES_AGENT_IMAGE/value: "registry.example/team/letterlock-agent:2"
+#+ /spec/template/spec/containers/server/env/LETTERLOCK_KUBERNETES_AGENT_DIGESTS/value: "sha256:bbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbb"
+#+ /spec/template/spec/containers/server/env/LETTERLOCK_KUBERNETES_AGENT_FORMER_IMAGES/value: "registry.example/team/letterlock-agent:1"
 #+ /spec/template/spec/containers/server/env/TZ: {"name":"TZ","value":"UTC"}
 #+ /spec/template/spec/containers/server/livenessProbe/periodSeconds: 20
 #+ /spec/template/spec/containers/server/readinessProbe/timeoutSeconds: 2
@@ -158,31 +165,11 @@
 #+ /webhooks/pod.injector.letterlock.dev/failurePolicy: "Ignore"
 #+ /webhooks/pod.injector.letterlock.dev/namespaceSelector/matchLabels: {"team":"a"}
 #+ /webhooks/pod.injector.letterlock.dev/timeoutSeconds: 10
---- # admissionregistration.k8s.io/v1 ValidatingAdmissionPolicy /letterlock-exec
-# transient:
-#- /spec/validations: {"expression":"!(request.namespace == 'letterlock-system' && ['letterlock-server-', 'letterlock-webhook-ca-', 'letterlock-publisher-'].exists(p, request.name.startsWith(p)))","message":"letterlock: exec and attach are not allowed in a server pod; use the letterlock command and the pod's log instead"}
-#+ /spec/validations: {"expression":"!(request.namespace == 'letterlock-system' && ['letterlock-server-', 'letterlock-webhook-ca-', 'letterlock-publisher-', 'letterlock-unsealer-'].exists(p, request.name.startsWith(p)))","message":"letterlock: exec and attach are not allowed in a server pod; use the letterlock command and the pod's log instead"}
---- # admissionregistration.k8s.io/v1 ValidatingAdmissionPolicy /letterlock-live-edit
-# transient:
-#- /spec/validations: {"expression":"((request.namespace == 'letterlock-system' && ['letterlock-server-', 'letterlock-webhook-ca-', 'letterlock-publisher-'].exists(p, request.name.startsWith(p))) && request.userInfo.username == 'system:serviceaccount:letterlock-system:letterlock-server') || (variables.labelsBefore.all(k, !k.startsWith('letterlock.dev/') || (k in variables.labels && variables.labels[k] == variables.labelsBefore[k])) && variables.labels.all(k, !k.startsWith('letterlock.dev/') || k in variables.labelsBefore))","message":"letterlock: the letterlock.dev labels of a running pod cannot be changed"}
-#- /spec/validations: {"expression":"!(request.namespace == 'letterlock-system' && ['letterlock-server-', 'letterlock-webhook-ca-', 'letterlock-publisher-'].exists(p, request.name.startsWith(p))) || object.spec.containers.all(n, oldObject.spec.containers.exists(o, o.name == n.name && o.image == n.image))","message":"letterlock: the image of a running server cannot be changed"}
-#+ /spec/validations: {"expression":"((request.namespace == 'letterlock-system' && ['letterlock-server-', 'letterlock-webhook-ca-', 'letterlock-publisher-', 'letterlock-unsealer-'].exists(p, request.name.startsWith(p))) && request.userInfo.username == 'system:serviceaccount:letterlock-system:letterlock-server') || (variables.labelsBefore.all(k, !k.startsWith('letterlock.dev/') || (k in variables.labels && variables.labels[k] == variables.labelsBefore[k])) && variables.labels.all(k, !k.startsWith('letterlock.dev/') || k in variables.labelsBefore))","message":"letterlock: the letterlock.dev labels of a running pod cannot be changed"}
-#+ /spec/validations: {"expression":"!(request.namespace == 'letterlock-system' && ['letterlock-server-', 'letterlock-webhook-ca-', 'letterlock-publisher-', 'letterlock-unsealer-'].exists(p, request.name.startsWith(p))) || object.spec.containers.all(n, oldObject.spec.containers.exists(o, o.name == n.name && o.image == n.image))","message":"letterlock: the image of a running server cannot be changed"}
---- # admissionregistration.k8s.io/v1 ValidatingAdmissionPolicy /letterlock-debug
-# transient:
-#- /spec/validations: {"expression":"!(request.namespace == 'letterlock-system' && ['letterlock-server-', 'letterlock-webhook-ca-', 'letterlock-publisher-'].exists(p, request.name.startsWith(p))) || size(variables.added) == 0","message":"letterlock: a server pod may not have ephemeral containers"}
-#+ /spec/validations: {"expression":"!(request.namespace == 'letterlock-system' && ['letterlock-server-', 'letterlock-webhook-ca-', 'letterlock-publisher-', 'letterlock-unsealer-'].exists(p, request.name.startsWith(p))) || size(variables.added) == 0","message":"letterlock: a server pod may not have ephemeral containers"}
 --- # admissionregistration.k8s.io/v1 ValidatingAdmissionPolicy /letterlock-shape
 # everything:
 #+ /spec/variables/agentImages/expression: "[\"registry.example/team/letterlock-agent:2\",\"registry.example/team/letterlock-agent:1\"]"
---- # admissionregistration.k8s.io/v1 ValidatingAdmissionPolicy /letterlock-server-secrets
-# transient:
-#- /spec/validations: {"expression":"object.?type.orValue('') != 'kubernetes.io/service-account-token' || (request.userInfo.username != 'system:serviceaccount:letterlock-system:letterlock-server' && !(object.metadata.?annotations['kubernetes.io/service-account.name'].orValue('') in ['letterlock-server', 'letterlock-webhook-ca', 'letterlock-publisher']))","message":"letterlock: token Secrets may not be created for the service's ServiceAccounts, or by the service"}
-#+ /spec/validations: {"expression":"object.?type.orValue('') != 'kubernetes.io/service-account-token' || (request.userInfo.username != 'system:serviceaccount:letterlock-system:letterlock-server' && !(object.metadata.?annotations['kubernetes.io/service-account.name'].orValue('') in ['letterlock-server', 'letterlock-webhook-ca', 'letterlock-publisher', 'letterlock-unsealer']))","message":"letterlock: token Secrets may not be created for the service's ServiceAccounts, or by the service"}
---- # admissionregistration.k8s.io/v1 ValidatingAdmissionPolicy /letterlock-server-token
-# transient:
-#- /spec/validations: {"expression":"variables.isKubelet || !(request.namespace == 'letterlock-system' && request.name in ['letterlock-server', 'letterlock-webhook-ca', 'letterlock-publisher']) || (size(variables.audiences) == 1 && ['letterlock-boot:', 'letterlock-enrol:', 'letterlock-write:'].exists(p, variables.audiences[0].startsWith(p)))","message":"letterlock: only kubelets may request tokens for the service's ServiceAccounts"}
-#+ /spec/validations: {"expression":"variables.isKubelet || !(request.namespace == 'letterlock-system' && request.name in ['letterlock-server', 'letterlock-webhook-ca', 'letterlock-publisher', 'letterlock-unsealer']) || (size(variables.audiences) == 1 && ['letterlock-boot:', 'letterlock-enrol:', 'letterlock-write:'].exists(p, variables.audiences[0].startsWith(p)))","message":"letterlock: only kubelets may request tokens for the service's ServiceAccounts"}
+#- /spec/validations: {"expression":"variables.agents.all(c, c.image in variables.agentImages || c.image.matches(r'^letterlock-agent(:[\\w.-]+)?(@sha256:[0-9a-f]{64})?$'))","message":"letterlock: the agent's image must be in the repository of the chart's agent.image, or be one of its agent.formerImages"}
+#+ /spec/validations: {"expression":"variables.agents.all(c, c.image in variables.agentImages || c.image.matches(r'^registry\\.example/team/letterlock-agent(:[\\w.-]+)?(@sha256:[0-9a-f]{64})?$'))","message":"letterlock: the agent's image must be in the repository of the chart's agent.image, or be one of its agent.formerImages"}
 --- # v1 ConfigMap letterlock-system/letterlock-admins
 # transient:
 metadata: { labels: { <<: letterlock.labels } }
@@ -247,6 +234,7 @@ rules:
   - { apiGroups: [ "" ], resources: [ pods/exec ], resourceNames: [ letterlock-server-test ], verbs: [ create ] }
   - { apiGroups: [ "" ], resources: [ pods ], resourceNames: [ letterlock-test ], verbs: [ delete, patch ] }
   - { apiGroups: [ "" ], resources: [ pods/ephemeralcontainers ], resourceNames: [ letterlock-server-0 ], verbs: [ patch ] }
+  - { apiGroups: [ apps ], resources: [ statefulsets ], resourceNames: [ letterlock-server ], verbs: [ patch ] }
 --- # rbac.authorization.k8s.io/v1 Role letterlock-system/letterlock-test-editor
 # transient:
 metadata: { labels: { <<: letterlock.labels }, annotations: { helm.sh/hook: test, helm.sh/hook-weight: "-2", helm.sh/hook-delete-policy: "before-hook-creation,hook-succeeded" } }
@@ -349,12 +337,24 @@ spec:
 --- # policy/v1 PodDisruptionBudget letterlock-system/letterlock-server
 # durable:
 metadata: { labels: { <<: letterlock.labels } }
-spec: { maxUnavailable: 1, unhealthyPodEvictionPolicy: AlwaysAllow, selector: { matchLabels: { <<: letterlock.selector, app.kubernetes.io/component: server } } }
+spec:
+  maxUnavailable: 1
+  unhealthyPodEvictionPolicy: AlwaysAllow
+  selector: { matchLabels: { <<: letterlock.selector, app.kubernetes.io/component: server }, matchExpressions: [ { key: letterlock.dev/upgrade-paused, operator: DoesNotExist } ] }
 --- # policy/v1 PodDisruptionBudget letterlock-system/letterlock-etcd
 # durable:
 metadata: { labels: { <<: letterlock.labels } }
 spec: { maxUnavailable: 1, unhealthyPodEvictionPolicy: IfHealthyBudget, selector: { matchLabels: { <<: letterlock.selector, app.kubernetes.io/component: etcd } } }
 # everything: none
+--- # policy/v1 PodDisruptionBudget letterlock-system/letterlock-server-paused
+# durable:
+metadata: { labels: { <<: letterlock.labels } }
+spec:
+  minAvailable: 1
+  unhealthyPodEvictionPolicy: AlwaysAllow
+  selector: { matchLabels: { <<: letterlock.selector, app.kubernetes.io/component: server }, matchExpressions: [ { key: letterlock.dev/upgrade-paused, operator: Exists } ] }
+# everything:
+#+ /spec/minAvailable: 3
 --- # v1 ServiceAccount letterlock-system/letterlock-etcd-certificates
 # durable:
 { metadata: { labels: { <<: letterlock.labels } }, automountServiceAccountToken: false }
