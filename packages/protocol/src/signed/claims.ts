@@ -224,7 +224,7 @@ export type PeerUnsealMode = (typeof peerUnsealModes)[number];
 /** The form of an image digest as the kubelet reports it. */
 const imageDigestForm = /^sha256:[0-9a-f]{64}$/;
 export const isImageDigest = (digest: string): boolean => imageDigestForm.test(digest);
-export const imageDigest = matching(imageDigestForm, 'sha256: and 64 hexadecimal digits');
+export const imageDigest = matching(imageDigestForm, 'sha256: and 64 hexadecimal digits', `sha256:${'0a'.repeat(32)}`);
 
 /** Validates a replica id, which is 8 bytes long. A server process gets a new id each time it starts. */
 const replicaId = base64url({ exactly: 11 });

@@ -16,8 +16,9 @@ import {
   randomIdentifier,
   readCertificate,
   signOperation,
+  signRelease,
 } from '@letterlock/crypto';
-import { encodeBase64url } from '@letterlock/protocol';
+import { encodeBase64url, releaseAnnotations } from '@letterlock/protocol';
 import { EtcdStore } from '../etcd/etcd-store.ts';
 import { buildMilliseconds, EtcdServer, freePort } from '../etcd/testing/etcd-server.ts';
 import { createPeerClient } from '../grpc/peer-client.ts';
@@ -162,7 +163,7 @@ describe('replicas in Kubernetes', () => {
     expect(event).toMatchObject({
       type: 'Warning',
       reason: 'ImageNotListed',
-      message: expect.stringContaining(unlisted),
+      message: expect.stringContaining(`${unlisted} is not on the allowlist, and the pod has no signed release`),
       involvedObject: { kind: 'Pod', namespace: serverNamespace, uid: serverPod(2).metadata.uid },
     });
     expect(listEvents('letterlock-server-1')).toEqual([]);
@@ -178,6 +179,27 @@ describe('replicas in Kubernetes', () => {
     });
     client.close();
     await until('it is unsealed', async () => (await readUnreadyReasons(running.get(2)!)).length === 0);
+  });
+
+  test('unseal a signed release, and raise the lowest number only on a replica that runs that release', async () => {
+    const key = generateSigningKey();
+    const image = `sha256:${'7a'.repeat(32)}`;
+    const release = signRelease(key, { agent: [unlisted], iat: 1, n: 2, server: [image], version: '2.0' });
+    const apply = async (ordinal: number, operation: Parameters<typeof applyAdminOperation>[2]) => {
+      const client = await running.get(ordinal)!.connect();
+      return applyAdminOperation(running.get(ordinal)!, client, operation, admins[1]).finally(() => client.close());
+    };
+    await apply(0, { op: 'release_key.approve', args: { id: key.thumbprint } });
+    await running.get(2)!.close();
+    const pod = withImage(serverPod(2), image);
+    const containerStatuses = pod.status.containerStatuses.map((each) => ({ ...each, containerID: 'containerd://2' }));
+    const metadata = { ...pod.metadata, annotations: { [releaseAnnotations.server]: release } };
+    cluster.put({ ...pod, metadata, status: { ...pod.status, containerStatuses } });
+    const server = await start(2);
+    await until('it is unsealed', async () => (await readUnreadyReasons(server)).length === 0);
+    const raise = { op: 'min_release.raise', args: { keep_images: true, n: 2 } } as const;
+    expect(await apply(0, raise)).toMatchObject({ status: 409, body: expect.stringContaining('no signed release') });
+    expect(await apply(2, raise)).toMatchObject({ status: 200 });
   });
 
   test('refuse to unseal a pod of another StatefulSet', async () => {

@@ -40,7 +40,7 @@ export const quorumMinReleaseCommand = defineCommand({
     'Replicas then refuse to unseal a signed release with a lower number, so nobody can roll back to a release with a ' +
     'known flaw. The number can never be lowered. Upgrade first, because the service refuses a number above that of ' +
     'its own release.\n\n' +
-    'Images on the allowlist ("letterlock quorum images") have no number, and that list begins with the first image ' +
+    'Images on the allowlist have no number, and that list begins with the first image ' +
     `that you installed. The command therefore also empties the allowlist.\n\n${inTurn}`,
   arguments: { '<number>': 'the lowest release number to accept' },
   options: { '--keep-images': 'leave the allowlist unchanged, so that its images stay accepted', ...quorumOptions },

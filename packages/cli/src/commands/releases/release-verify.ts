@@ -43,7 +43,7 @@ export const releaseVerifyCommand = defineCommand({
 export const releaseInspectCommand = defineCommand({
   description:
     'Shows the number, the version, the key and the digests of a signed release. The command checks the signature, ' +
-    'but accepts any key. "letterlock release verify" also checks the key.',
+    'but accepts any key. "release verify" also checks the key.',
   arguments: fileArgument,
   examples: {
     'helm get values letterlock -n letterlock-system | letterlock release inspect -': 'show the installed release',

@@ -28,6 +28,7 @@ test('signs Helm values that verify only under the release key', async () => {
   });
   const verified = await service.run('release', `release verify release.yaml --release-key=${signer.id} -o json`);
   expect(JSON.parse(verified.stdout)).toMatchObject({ number: 7, server: [digest, platform], agent: [agent, former] });
+  expect((await service.run('release', 'release inspect -', signed)).stdout).toMatch(/^version +1\.4\.0$/m);
   expect(await service.run('release', `release verify release.yaml --release-key=${other.id}`)).toMatchObject({
     status: 8,
     stderr: expect.stringContaining(`release 7 is signed by the unknown key ${signer.id}`),

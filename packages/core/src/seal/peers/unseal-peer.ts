@@ -60,8 +60,8 @@ export interface RefusedReplica {
 export const imageReason = 'peer_image';
 
 /**
- * The refusal of a replica's image. The caller has proved that it is a replica, so the response may reveal the cause.
- * The caller can then report why it stays sealed.
+ * The refusal of a replica's image. The caller has proved that it is a replica, so the error has its own code, with
+ * which the caller can report why it stays sealed.
  */
 class ImageError extends ProblemError {
   readonly release: NonNullable<RefusedReplica['release']>;
