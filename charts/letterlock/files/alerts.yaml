@@ -16,7 +16,7 @@ groups:
             which the replica serves /metrics
           guide: docs/how-to/runbook.md#prometheus-sees-no-server
       - alert: LetterlockSealed
-        expr: letterlock_seal_state{state="sealed"} == 1
+        expr: letterlock_seal_state{state="sealed"} == 1 unless on (instance) letterlock_unready{reason="image_not_listed"} == 1
         for: 1m
         labels: { severity: critical }
         annotations:
@@ -25,6 +25,19 @@ groups:
             Either the server process restarted, or an admin sealed the service. If an admin sealed the service, ask
             them why before you unseal. To unseal, a quorum of admins must each run "letterlock unseal"
           guide: docs/how-to/runbook.md#the-servers-are-sealed
+      - alert: LetterlockUpgradeBlocked
+        # The second half covers an upgrade from a release that does not export the first metric.
+        expr: >-
+          max by (reason) (letterlock_upgrade_blocked > 0)
+          or on () max by (reason) (letterlock_unready{reason="image_not_listed"} == 1)
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: 'An upgrade is blocked, because the new server image is not approved ({{ $labels.reason }})'
+          description: >-
+            The old replicas keep serving. Revert the upgrade, or set the chart value release.images to a signed release
+            that lists the image. "kubectl letterlock doctor" names the replica, its digest and the cause
+          guide: docs/how-to/runbook.md#an-upgrade-is-blocked
       - alert: LetterlockUninitialised
         expr: letterlock_seal_state{state="uninitialised"} == 1
         for: 15m
