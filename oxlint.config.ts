@@ -80,7 +80,7 @@ const serverComponents: Readonly<Record<string, Layer>> = {
   'agent-api': { modules: [...serverBase, crypto], folders: ['grpc', 'http'], types: ['pino'] },
   kube: { modules: [...serverBase, 'node:https', '@kubernetes/client-node'], types: ['pino'] },
   'pod-identity': { modules: [...serverBase, crypto], folders: ['kube'], types: ['pino'] },
-  controllers: { modules: serverBase, folders: ['kube', 'process'], types: ['session', 'pino'] },
+  controllers: { modules: [...serverBase, crypto], folders: ['etcd', 'kube', 'process'], types: ['session', 'pino'] },
   webhook: {
     modules: [...serverBase, crypto, 'node:http', 'node:https'],
     folders: ['http', 'kube', 'listeners', 'process', 'tls'],

@@ -31,6 +31,7 @@ export const lanes: readonly Lane[] = [
       '20-create-and-import',
       '21-change-values',
       '04-external',
+      '28-etcd',
       '12-nodes',
     ],
   },
@@ -92,6 +93,7 @@ export const storiesOutsideCi: readonly string[] = [
   '23-envelopes',
   '25-admins',
   '26-upgrades',
+  '28-etcd',
   '29-expired-ca',
 ];
 

@@ -74,6 +74,8 @@ export const permissions: readonly Permission[] = [
       "removes an unresponsive replica from the webhook's Service, and replaces it if its node is gone; not granted in transient mode",
     'apps/statefulsets letterlock-server: get, patch':
       'pauses an upgrade to an image that is not approved; an admission policy rejects other changes; only in durable mode with `policies.enabled`',
+    'configmaps letterlock-etcd-permit: create, get, patch':
+      'lets an etcd member with an empty volume join the cluster; only with the bundled etcd',
     'coordination.k8s.io/leases letterlock-controller: get, update': 'elects one replica as the controller',
     'coordination.k8s.io/leases: create': "creates the controller's Lease; RBAC cannot restrict `create` by name",
   }),
@@ -133,7 +135,9 @@ export const certificatePermissions: readonly Permission[] = [
     [`secrets ${etcdSecrets} letterlock-etcd-client letterlock-etcd-member: get`]:
       'checks whether the etcd certificates exist, including those from earlier charts',
     [`secrets ${etcdSecrets}: patch`]: 'resumes an interrupted run',
-    'secrets: create': 'creates the etcd Secrets; RBAC cannot restrict `create` by name',
+    'configmaps,secrets: create': "creates etcd's Secrets and its first permit; RBAC cannot restrict `create` by name",
+    'persistentvolumeclaims: get': 'checks whether an earlier installation left volumes behind',
+    'apps/statefulsets letterlock-etcd: get': 'compares the age of those volumes with the age of this installation',
   }),
 ];
 
@@ -149,6 +153,7 @@ export const cleanUpPermissions: readonly Permission[] = [
   ...parsePermissions('letterlock-clean-up', 'namespace', {
     [`secrets letterlock-webhook-tls ${etcdSecrets}: delete`]:
       "deletes the webhook's CA and the certificates of the bundled etcd",
+    'configmaps letterlock-etcd-permit: delete': 'lets a later installation form a new etcd cluster',
     'coordination.k8s.io/leases letterlock-controller: delete': "deletes the controller's Lease",
     'apps/statefulsets letterlock-server: get':
       'checks that the service is no longer installed before deleting anything',

@@ -1,5 +1,5 @@
 {{/*
-Renders the Job that creates the bundled etcd's certificates inside the cluster, and its RBAC objects. No key passes
+Renders the Job that creates the bundled etcd's certificates and first permit, and its RBAC objects. No key passes
 through Helm, and Helm does not manage the Secrets, so it cannot empty them. Takes a dict with root, hosts and, to run
 as a Helm hook, hook.
 */}}
@@ -32,8 +32,15 @@ rules:
     resourceNames: {{ $secrets | toJson }}
     verbs: [patch]
   - apiGroups: ['']
-    resources: [secrets]
+    resources: [configmaps, secrets]
     verbs: [create]
+  - apiGroups: ['']
+    resources: [persistentvolumeclaims]
+    verbs: [get]
+  - apiGroups: [apps]
+    resources: [statefulsets]
+    resourceNames: [{{ include "letterlock.etcd" $root }}]
+    verbs: [get]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding
@@ -54,7 +61,7 @@ subjects:
 apiVersion: batch/v1
 kind: Job
 metadata:
-  {{- toYaml (merge (dict "name" (printf "%s-%s" $name $hash)) (omit $metadata "annotations")) | nindent 2 }}
+  {{- toYaml (merge (dict "name" (printf "%s-%s" $name $hash) "labels" (dict "app.kubernetes.io/component" "etcd-certificates")) (omit $metadata "annotations")) | nindent 2 }}
   {{- with .hook }}
   annotations:
     helm.sh/hook: {{ . }}

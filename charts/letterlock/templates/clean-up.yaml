@@ -78,6 +78,10 @@ rules:
     resources: [secrets]
     resourceNames: {{ $secrets | toJson }}
     verbs: [delete]
+  - apiGroups: ['']
+    resources: [configmaps]
+    resourceNames: [letterlock-etcd-permit]
+    verbs: [delete]
   - apiGroups: [coordination.k8s.io]
     resources: [leases]
     resourceNames: [letterlock-controller]

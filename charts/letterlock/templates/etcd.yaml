@@ -6,10 +6,6 @@
 {{- range $index := until (int .Values.etcd.replicas) }}
 {{- $members = append $members (printf "%s-%d.%s.%s.svc" $name $index $name $ns) }}
 {{- end }}
-{{- $initial := list }}
-{{- range $index, $host := $members }}
-{{- $initial = append $initial (printf "%s-%d=https://%s:2380" $name $index $host) }}
-{{- end }}
 apiVersion: v1
 kind: Service
 metadata:
@@ -83,8 +79,9 @@ spec:
             - --listen-peer-urls=https://0.0.0.0:2380
             - --initial-advertise-peer-urls=https://$(POD_NAME).{{ $name }}.{{ $ns }}.svc:2380
             - --listen-metrics-urls=http://0.0.0.0:2381
-            - --initial-cluster={{ join "," $initial }}
-            - --initial-cluster-token={{ $ns }}
+            # Only a member with an empty volume reads this list. Without a permit, the variable is not expanded, and
+            # such a member exits.
+            - --initial-cluster=$(PERMITTED_MEMBERS)
             - --client-cert-auth
             - --trusted-ca-file=/etc/etcd/tls/ca.crt
             - --cert-file=/etc/etcd/tls/tls.crt
@@ -100,6 +97,13 @@ spec:
           env:
             - name: POD_NAME
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
+            # The Job and the servers write the permit. Helm does not manage it, so no upgrade can open it.
+            {{- range $variable, $key := dict "PERMITTED_MEMBERS" "members" "ETCD_INITIAL_CLUSTER_STATE" "state" "ETCD_INITIAL_CLUSTER_TOKEN" "token" "ETCD_FORCE_NEW_CLUSTER" "forceNewCluster" }}
+            - name: {{ $variable }}
+              valueFrom: {configMapKeyRef: {name: letterlock-etcd-permit, key: {{ $key }}, optional: true}}
+            {{- end }}
+          # Copies etcd's last error into the pod's status, where the servers see that a volume is empty.
+          terminationMessagePolicy: FallbackToLogsOnError
           ports:
             - {name: client, containerPort: 2379}
             - {name: peer, containerPort: 2380}

@@ -114,6 +114,12 @@ rules:
     resourceNames: [letterlock-server]
     verbs: [get, patch]
   {{- end }}
+  {{- if eq .Values.etcd.mode "bundled" }}
+  - apiGroups: ['']
+    resources: [configmaps]
+    resourceNames: [letterlock-etcd-permit]
+    verbs: [create, get, patch]
+  {{- end }}
   {{- end }}
   - apiGroups: [coordination.k8s.io]
     resources: [leases]

@@ -11,6 +11,7 @@ import { repeat, type RunningTask } from '../process/background.ts';
 import type { ApiClient } from '../kube/api-client.ts';
 import { Controller } from '../controllers/controller.ts';
 import { recordEnrolmentAlarm } from '../controllers/pod-lifecycle/enrolment-alarm.ts';
+import { runMemberRepair } from '../controllers/etcd-members/repair-members.ts';
 import { createEventRecorder } from '../kube/events.ts';
 import { openKubernetesApi } from '../kube/kubernetes-api.ts';
 import {
@@ -223,6 +224,10 @@ export function openKubernetes(parts: ServerParts, api: ApiClient | undefined): 
       upgradeTask = followUpgrades(upgrades, log);
       upgradeTask.runNow();
       components.defer(upgradeTask);
+      const { members: etcdHealth, credentials } = parts.storage;
+      const monotonicSeconds = (): number => clock.monotonicSeconds();
+      const repair = runMemberRepair({ api, namespace, health: etcdHealth, credentials, monotonicSeconds, log });
+      if (repair !== undefined) components.defer(repair);
       if (kubernetes.guards) {
         const probeOptions = { api, namespace, pod, trustDomain, log };
         policyProbes = runPolicyProbes(() => probePolicies(probeOptions), isLeading, log);

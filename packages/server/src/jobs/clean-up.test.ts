@@ -65,6 +65,13 @@ describe('cleanUp()', () => {
       expect(await exists(place)).toBe(false);
   });
 
+  test("deletes etcd's permit, so that a later installation can form a new cluster", async () => {
+    const permit = { ...places.secret, resource: 'configmaps', name: 'letterlock-etcd-permit' };
+    await create(permit);
+    await cleanUp({ api, ...names });
+    expect(await exists(permit)).toBe(false);
+  });
+
   test('deletes a trust ConfigMap that only the webhook wrote', async () => {
     await create(places.trust, { managedFields: [{ manager: 'letterlock-webhook', operation: 'Apply' }] });
     expect(await cleanUp({ api, ...names })).toMatchObject({ trusts: 1 });

@@ -1,11 +1,11 @@
 /**
  * Cleans up after the service has been uninstalled. This module removes the Kubernetes objects that the service created
- * and that Helm therefore does not track: the service's Secrets and Lease, the ConfigMaps `letterlock-trust` and
- * `letterlock-retained`, and the SecretRecipients. It also removes the service's finalizers from SecretBindings, because
+ * and that Helm therefore does not track: the service's Secrets, Lease and etcd permit, the ConfigMaps
+ * `letterlock-trust` and `letterlock-retained`, and the SecretRecipients. It also removes the service's finalizers from SecretBindings, because
  * those finalizers would otherwise block the deletion of the bindings forever.
  * @module
  */
-import { kubernetesGroup, retainedConfigMap, trustConfigMap } from '@letterlock/protocol';
+import { etcdPermitName, kubernetesGroup, retainedConfigMap, trustConfigMap } from '@letterlock/protocol';
 import { buildApiPath, ignoreStatus, type ApiClient, type ResourceRef } from '../kube/api-client.ts';
 import { fieldManagers, writeFinalizers } from '../kube/apply.ts';
 import { getList, getField, getContinueToken, readObject, type KubernetesObject } from '../kube/kubernetes-object.ts';
@@ -58,6 +58,7 @@ export async function cleanUp(options: CleanUpOptions): Promise<CleanUpCounts | 
   const retainedLists = await listOwnConfigMaps(api, retainedConfigMap.name);
   const recipients = await listAll(api, { apiVersion: group, resource: 'secretrecipients' });
   const bindings = await listAll(api, { apiVersion: group, resource: 'secretbindings' });
+  await remove(api, ownPath('v1', 'configmaps', etcdPermitName));
   return {
     secrets: await countSuccesses(secrets, (name) => remove(api, ownPath('v1', 'secrets', name))),
     leases: await countSuccesses([lease], (name) => remove(api, ownPath('coordination.k8s.io/v1', 'leases', name))),

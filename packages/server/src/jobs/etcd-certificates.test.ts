@@ -69,10 +69,11 @@ describe('fillEtcdSecrets()', () => {
   const versions = (changes: readonly Change[]) =>
     changes.map(({ name, body }) => [name, body.metadata.resourceVersion]);
 
-  test('creates both Secrets, the member Secret last', async () => {
+  test('creates the permit and both Secrets, the member Secret last', async () => {
     const { api, changes } = fakeApi();
     expect(await fill(api)).toBe(true);
     expect(versions(changes)).toEqual([
+      ['letterlock-etcd-permit', undefined],
       [secrets.client, undefined],
       [secrets.member, undefined],
     ]);
@@ -82,6 +83,7 @@ describe('fillEtcdSecrets()', () => {
     const { api, changes } = fakeApi({ [secrets.client]: { 'tls.key': 'x' } });
     expect(await fill(api)).toBe(true);
     expect(versions(changes)).toEqual([
+      ['letterlock-etcd-permit', undefined],
       [secrets.client, `v-${secrets.client}`],
       [secrets.member, undefined],
     ]);
@@ -93,7 +95,7 @@ describe('fillEtcdSecrets()', () => {
     expect(changes).toEqual([]);
   });
 
-  test('copies the certificates from the Secrets of an earlier chart', async () => {
+  test('copies the certificates from the Secrets of an earlier chart, and permits no new cluster', async () => {
     const { member, client } = formerEtcdSecrets;
     const { api, changes } = fakeApi({ [member]: { 'tls.key': 'm' }, [client]: { 'tls.key': 'c' } });
     expect(await fill(api)).toBe(true);
@@ -106,6 +108,6 @@ describe('fillEtcdSecrets()', () => {
   test('creates new certificates when the Secrets of an earlier chart are empty', async () => {
     const { api, changes } = fakeApi({ [formerEtcdSecrets.member]: {}, [formerEtcdSecrets.client]: {} });
     expect(await fill(api)).toBe(true);
-    expect(changes.map(({ body }) => body.data)).toEqual([undefined, undefined]);
+    expect(changes.slice(1).map(({ body }) => body.data)).toEqual([undefined, undefined]);
   });
 });

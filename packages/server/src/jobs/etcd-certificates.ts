@@ -7,6 +7,7 @@ import { createSelfSignedCertificate, generateSigningKey } from '@letterlock/cry
 import { contentTypes, buildApiPath, type ApiClient } from '../kube/api-client.ts';
 import { readSecret, type StoredSecret } from '../kube/apply.ts';
 import { toTlsMaterial, type TlsMaterial } from '../tls/tls-files.ts';
+import { createFirstPermit } from './etcd-permit.ts';
 
 export interface EtcdSecrets {
   readonly member: string;
@@ -51,7 +52,8 @@ export function createEtcdCertificates(
 /**
  * Writes the certificates and keys for the etcd members and for the etcd client into two Secrets. It does nothing if
  * the members' Secret already has a private key. If an earlier version of the chart left certificates in its own
- * Secrets, those certificates are copied. Otherwise new certificates are created.
+ * Secrets, those certificates are copied. Otherwise the installation is new, so it gets new certificates and a permit
+ * to form a cluster.
  * @returns Whether it wrote the Secrets.
  * @throws ApiError if a Kubernetes API call fails.
  */
@@ -88,6 +90,8 @@ export async function fillEtcdSecrets(options: {
           body: { metadata: { resourceVersion: before.metadata.resourceVersion }, ...content },
         }));
   };
+  if (!isFilled(former.member))
+    await createFirstPermit(api, namespace, options.hosts.filter((host) => host !== 'localhost').length);
   // Write the member Secret last. No member can start while that Secret is empty, so an interrupted run can start over.
   await write(secrets.client, client, files.client);
   await write(secrets.member, member, files.member);

@@ -1,0 +1,10 @@
+/** Removes everything that this story created, and makes its volumes available again. @module */
+import { serviceNamespace } from '../04-durable/installation.ts';
+import { ci, shop } from '../04-durable/workloads.ts';
+import { uninstallService } from '../run/installation.ts';
+import type { World } from '../run/world.ts';
+
+export function teardown(world: World): void {
+  uninstallService(world, serviceNamespace, shop, ci);
+  world.recycleVolumes();
+}
