@@ -12,7 +12,7 @@ import {
   type Identity,
   type SharePin,
 } from '@letterlock/client';
-import { certificatePem, createSelfSignedCertificate, readCertificate } from '@letterlock/crypto';
+import { certificatePem, createSelfSignedCertificate, generateSigningKey, readCertificate } from '@letterlock/crypto';
 import { encodeBase64url } from '@letterlock/protocol';
 import { EtcdServer, freePort } from '@letterlock/server/testing';
 import { program, Replica } from './replica.ts';
@@ -34,7 +34,7 @@ export class Installation implements AsyncDisposable {
   readonly #clients: LetterlockClient[] = [];
   #fingerprint = '';
 
-  private constructor(etcd: EtcdServer, ports: readonly [number, number, number]) {
+  private constructor(etcd: EtcdServer, ports: readonly [number, number, number], peerPorts: readonly number[]) {
     this.#etcd = etcd;
     this.folder = mkdtempSync(join(tmpdir(), 'letterlock-replicas-'));
     this.admins = Object.fromEntries(
@@ -42,13 +42,15 @@ export class Installation implements AsyncDisposable {
     ) as Record<AdminName, Identity>;
     this.#certificates = adminNames.map((name) => createAdminCertificate(name, this.admins[name]));
     const args = this.#buildServerArguments();
+    const peerArguments = this.#buildPeerArguments(peerPorts);
     this.replicas = ports.map(
-      (port) =>
+      (port, index) =>
         new Replica({
           port,
           folder: this.folder,
           args: [
             ...args,
+            ...(peerArguments[index] ?? []),
             `--listen-direct=127.0.0.1:${port}`,
             `--public-origins=https://127.0.0.1:${port},${sharedOrigin}`,
           ],
@@ -56,10 +58,14 @@ export class Installation implements AsyncDisposable {
     ) as [Replica, Replica, Replica];
   }
 
-  /** Starts all replicas. The first is initialised and therefore unsealed, and the others stay sealed. */
-  static async start(): Promise<Installation> {
+  /**
+   * Starts all replicas. The first is initialised and therefore unsealed. The others stay sealed, unless `hasPeers`
+   * lets the replicas attest and unseal each other.
+   */
+  static async start({ hasPeers = false } = {}): Promise<Installation> {
     const etcd = await EtcdServer.start();
-    const created = new Installation(etcd, [await freePort(), await freePort(), await freePort()]);
+    const peerPorts = hasPeers ? [await freePort(), await freePort(), await freePort()] : [];
+    const created = new Installation(etcd, [await freePort(), await freePort(), await freePort()], peerPorts);
     for (const replica of created.replicas) {
       await replica.start();
       if (replica === created.replicas[0]) await created.#initialise(replica);
@@ -139,6 +145,21 @@ export class Installation implements AsyncDisposable {
     }
   }
 
+  /** Returns, for each of the replicas' gRPC ports, the arguments that give that replica a static identity. */
+  #buildPeerArguments(ports: readonly number[]): readonly (readonly string[])[] {
+    const keys = ports.map(() => generateSigningKey('P-256'));
+    return keys.map(({ keyObject }, index) => {
+      const file = join(this.folder, `replica-${index}.key`);
+      writeFileSync(file, keyObject.export({ format: 'pem', type: 'pkcs8' }), { mode: 0o600 });
+      return [
+        `--attest-static-key-file=${file}`,
+        `--attest-static-fingerprints=${keys.map(({ thumbprint }) => thumbprint).join(',')}`,
+        `--listen-grpc=127.0.0.1:${ports[index]}`,
+        `--peers=${ports.map((port) => `127.0.0.1:${port}`).join(',')}`,
+      ];
+    });
+  }
+
   #buildServerArguments(): readonly string[] {
     const { ca, certificate, key } = this.#etcd.credentials!;
     mkdirSync(join(this.folder, 'home'));
@@ -168,7 +189,7 @@ export class Installation implements AsyncDisposable {
   }
 }
 
-function createAdminCertificate(name: string, admin: Identity): string {
+export function createAdminCertificate(name: string, admin: Identity): string {
   const now = Math.floor(Date.now() / 1000);
   const validity = { notBeforeSeconds: now - 300, notAfterSeconds: now + 86_400 };
   return certificatePem(createSelfSignedCertificate({ key: admin.signingKey, commonName: name, ...validity }));
