@@ -263,6 +263,7 @@ export default defineConfig({
     restrictLayer('packages/cli/src/{kubernetes/explain-secrets.ts,new-binding/*.ts,secret-import/*.ts}', {
       modules: [...cliModules, `${core}/injection`, `${core}/binding`],
     }),
+    restrictLayer('packages/cli/src/unsealer/aws-kms.ts', { modules: [...cliModules, '@aws-sdk/client-kms'] }),
     restrictLayer('packages/cli/src/pkcs12/*.ts', { modules: [...cliModules, 'node-forge'] }),
     {
       files: ['packages/core/src/**/*.ts', 'packages/protocol/src/**/*.ts'],

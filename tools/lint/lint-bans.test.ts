@@ -72,6 +72,7 @@ const bannedImports = [
   ['keeper/src', "export { a } from '@letterlock/cli';"],
   ['keeper/src', "export { a } from '@kubernetes/client-node';"],
   ['cli/src', "export { a } from '@letterlock/core';"],
+  ['cli/src/unsealer', "export { a } from '@aws-sdk/client-kms';"],
   ['cli/src', "import forge from 'node-forge';\nexport { forge };"],
   ['cli/src/commands', "export { a } from '@letterlock/server/main';"],
   ['../bench', "export { a } from '../packages/core/src/b.ts';"],

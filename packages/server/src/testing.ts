@@ -9,3 +9,4 @@ export { openKubernetesApi } from './kube/kubernetes-api.ts';
 export { FakeApi } from './kube/testing/fake-api.ts';
 export { kubeContract } from './kube/testing/kube-contract.ts';
 export { exchangeRawHttp, unreadBodyCases } from './testing/unread-body-cases.ts';
+export { findPromtool, Scrapes } from './testing/alert-rules.ts';

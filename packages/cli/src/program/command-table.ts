@@ -22,6 +22,7 @@ const commandGroups: Readonly<Record<string, string>> = {
   init: 'Initialise a service, or create an admin’s key and certificate',
   share: 'Check your share of the master key (admins only)',
   image: 'Inspect container images',
+  unsealer: 'Create and run an unsealer, which unseals the service without the admins',
   release: 'Sign and verify releases, so that upgrades need no admins',
   quorum: 'Change the admins, and other settings that need a quorum of admins',
 };
@@ -354,6 +355,30 @@ const commandTable: CommandTable = {
     unseal: {
       summary: 'Give your share of the master key to unseal the service',
       load: async () => (await import('../commands/admin/unseal.ts')).unsealCommand,
+    },
+    'unsealer init': {
+      summary: 'Create the key and the certificate of an unsealer',
+      load: async () => (await import('../commands/unsealer/unsealer-key.ts')).unsealerInitCommand,
+    },
+    'unsealer encrypt-key': {
+      summary: 'Encrypt the key of an unsealer with AWS KMS',
+      load: async () => (await import('../commands/unsealer/unsealer-key.ts')).unsealerEncryptKeyCommand,
+    },
+    'unsealer run': {
+      summary: 'Run an unsealer, which unseals servers that restart',
+      load: async () => (await import('../commands/unsealer/unsealer-run.ts')).unsealerRunCommand,
+    },
+    'unsealer status': {
+      summary: 'Show the stored state of an unsealer',
+      load: async () => (await import('../commands/unsealer/unsealer-state.ts')).unsealerStatusCommand,
+    },
+    'unsealer hold': {
+      summary: 'Stop an unsealer until admins have unsealed the service',
+      load: async () => (await import('../commands/unsealer/unsealer-state.ts')).unsealerHoldCommand,
+    },
+    'unsealer reset': {
+      summary: 'Erase the stored state of an unsealer',
+      load: async () => (await import('../commands/unsealer/unsealer-state.ts')).unsealerResetCommand,
     },
   },
   'This program:': {

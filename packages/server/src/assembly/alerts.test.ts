@@ -29,6 +29,8 @@ jest.setTimeout(120_000);
 
 /** The alerts that are too slow or too costly to trigger in a test. Their metric names and labels are still checked. */
 const notSeen = ['LetterlockAuditBlocked', 'LetterlockAuditSinkSlow', 'LetterlockMemory', 'EtcdSlowDisk'];
+/** The tests of the unsealer, in the package `cli`, trigger these alerts and check the unsealer's own metrics. */
+const ofUnsealers = ['LetterlockUnsealerAbsent', 'LetterlockUnsealerHolding', 'LetterlockUnsealerBlocked'];
 const quotaBackendBytes = 33_554_432;
 
 let program: string;
@@ -127,7 +129,11 @@ describe('a healthy service', () => {
     await scrapes.take(targets);
     // Only a server on etcd exports these, and the story 28-etcd reads them.
     const durableOnly = /^EtcdMemberUnavailable|^EtcdSpace: letterlock_/;
-    expect(scrapes.evaluate().unknown.filter((name) => !durableOnly.test(name))).toEqual([]);
+    expect(
+      scrapes
+        .evaluate()
+        .unknown.filter((name) => !durableOnly.test(name) && !name.includes('letterlock_unsealer_state')),
+    ).toEqual([]);
     expect(listFiring(scrapes)).toEqual([]);
   });
 
@@ -452,7 +458,7 @@ describe('the etcd alerts fire for', () => {
 
   test('some scenario in this file, except for the alerts that are listed as untested', () => {
     const scrapes = new Scrapes(program);
-    const missing = scrapes.evaluate().alerts.filter((alert) => !seen.has(alert));
+    const missing = scrapes.evaluate().alerts.filter((alert) => !seen.has(alert) && !ofUnsealers.includes(alert));
     expect(missing).toEqual(expect.arrayContaining(notSeen));
     expect(missing).toHaveLength(notSeen.length);
   });

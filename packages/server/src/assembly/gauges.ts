@@ -3,6 +3,7 @@
  * @module
  */
 import { X509Certificate } from 'node:crypto';
+import { setTimeout as sleep } from 'node:timers/promises';
 import type { RedeemedNonces } from '@letterlock/core';
 import { serviceStates } from '@letterlock/protocol';
 import { Counter, Gauge, type Registry } from 'prom-client';
@@ -106,6 +107,11 @@ const gauges: Readonly<Record<string, readonly [help: string, read: Read, label?
     ({ installation }) => serviceStates.map((state) => [state, Number(state === installation.state)]),
     'state',
   ],
+  letterlock_unsealers: [
+    'Unsealers that are authorised, that have polled this replica in the last 30 seconds, and that have stored its hold',
+    countUnsealers,
+    'state',
+  ],
   letterlock_unready: [
     '1 for each reason why /readyz currently fails',
     async (from) => {
@@ -192,6 +198,25 @@ function findLastExpiring(bundle: string): string | undefined {
   const expiry = (pem: string): number => new X509Certificate(pem).validToDate.getTime();
   const all = bundle.match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g) ?? [];
   return all.toSorted((a, b) => expiry(a) - expiry(b)).at(-1);
+}
+
+/** An unsealer polls every second, so one that has been silent for this long is absent. */
+const unsealerPresentSeconds = 30;
+
+/** Counts the unsealers. There is no value before initialisation, or while the store is unavailable. */
+async function countUnsealers({ installation }: GaugeSources): Promise<Reading> {
+  // A scrape must not wait for an unavailable store, because the other gauges are what reports that outage.
+  const described = await Promise.race([
+    installation.unsealers.describe().catch(() => undefined),
+    sleep(1000, undefined, { ref: false }),
+  ]);
+  if (described === undefined) return [];
+  const { unsealers = [] } = described;
+  return [
+    ['authorised', unsealers.length],
+    ['present', unsealers.filter(({ seen = Infinity }) => seen < unsealerPresentSeconds).length],
+    ['holding', unsealers.filter(({ holds }) => holds === true).length],
+  ];
 }
 
 /** Reads one value from each audit sink. Sinks of the same kind share a label, so their values are summed. */

@@ -1,20 +1,71 @@
-/** `letterlock seal`: makes every replica erase its keys from memory. @module */
-import { connect } from '../../connection/connect.ts';
+/** `letterlock seal`: makes every replica erase its keys from memory, and stops the unsealers. @module */
+import { connectAsAdmin, type ConnectedAdmin } from '../../connection/admin-route.ts';
+import { formatErrorSentence } from '../../errors/after-success.ts';
+import { CommandError } from '../../errors/exit-status.ts';
+import { suggest } from '../../errors/suggested-commands.ts';
+import { clusterOptions, type ClusterChoice } from '../../kubernetes/kubectl.ts';
 import { defineCommand } from '../../program/command.ts';
+import type { Context } from '../../program/context.ts';
+import { recordHold, waitForHolds } from '../../unsealer/confirm-hold.ts';
 
 /** The `seal` command. It does not ask for confirmation, because admins seal the service in an emergency. */
 export const sealCommand = defineCommand({
   description:
     'Use this in an emergency. The replica that receives the request erases its keys from memory at once, and ' +
     'the other replicas follow within about a second. The service then serves no secrets until a quorum of ' +
-    'admins runs "letterlock unseal". The command does not ask for confirmation.',
+    'admins runs "letterlock unseal". The command does not ask for confirmation.\n\n' +
+    'If the service has unsealers, the command waits a few seconds until each of them has stored the seal, and ' +
+    "warns about any that has not. With kubectl, it also writes the seal into the state of the chart's unsealer, " +
+    'which need not be running. The exit status is 0 once the service is sealed, even after such a warning.',
+  options: clusterOptions,
   examples: { 'letterlock seal --key alice.key': 'seal the service as the admin alice' },
-  async run(context) {
-    using connected = await connect(context);
+  async run(context, { options }) {
+    using connected = await connectAsAdmin(context, options);
     const { epoch } = await context.progress('Sealing', connected.client.seal({ signal: context.signal }));
-    context.output.result({ state: 'sealed', epoch }, [
+    const unsealers = await context.progress(
+      'Sealed; waiting for the unsealers',
+      waitForHolds(connected.client, {
+        signal: context.signal,
+        record: () => recordInCluster(context, connected, options, epoch),
+      }),
+    );
+    context.output.result({ state: 'sealed', epoch, ...(unsealers?.length ? { unsealers } : {}) }, [
       ['state', 'sealed'],
-      ['next', 'a quorum of admins must run: letterlock unseal'],
+      [
+        'unsealer',
+        unsealers?.map(({ id, name = id, holds }) => `${name} ${holds ? 'holds' : 'has NOT confirmed the seal'}`),
+      ],
+      ['next', `a quorum of admins must run: ${suggest('unseal')}`],
     ]);
+    const advice = 'stop it, or run "letterlock unsealer hold" with its --state';
+    if (unsealers === undefined)
+      context.output.warn(`Could not ask the sealed server whether it has unsealers. If you run one, ${advice}.`);
+    for (const { id, name = id } of unsealers?.filter(({ holds }) => !holds) ?? []) {
+      context.output.warn(
+        `The unsealer ${name} has not confirmed the seal. The servers refuse it, but it could unseal them if the store is replaced with an earlier copy first. To prevent that, ${advice}.`,
+      );
+    }
   },
 });
+
+/** Writes the hold into the ConfigMap of the chart's unsealer if kubectl is in use, and returns that unsealer's id. */
+async function recordInCluster(
+  context: Context,
+  { fingerprint, route }: ConnectedAdmin,
+  options: ClusterChoice,
+  epoch: number,
+): Promise<string | undefined> {
+  try {
+    const pin = context.knownServers.installation(fingerprint).cluster;
+    const isChosen = route.through !== undefined || (options.kubeconfig ?? options.context) !== undefined;
+    if (!isChosen && pin?.isReachable !== true) return undefined;
+    const { openChartState } = await import('../../unsealer/choose-state.ts');
+    const store = await openChartState(isChosen ? options : pin!);
+    return await recordHold(store, fingerprint, { why: 'sealed', epoch, at: context.now() });
+  } catch (error) {
+    const hasNoChartUnsealer = error instanceof CommandError && error.exit === 'gone';
+    if (!hasNoChartUnsealer)
+      context.output.note(`The seal was not written to the chart's unsealer. ${formatErrorSentence(error)}`);
+    return undefined;
+  }
+}

@@ -4,6 +4,7 @@ import { etcdCertificatesCheck } from './etcd-certificates.ts';
 import { etcdMembersCheck } from './etcd-members.ts';
 import { etcdQuotaCheck } from './etcd-quota.ts';
 import { podCaCheck } from './pod-ca.ts';
+import { unsealerCheck } from './unsealer.ts';
 
 /** The checks in the order of their findings. A cause comes before its effects. */
 export const operationChecks: readonly ClusterCheck[] = [
@@ -11,4 +12,5 @@ export const operationChecks: readonly ClusterCheck[] = [
   etcdMembersCheck,
   etcdQuotaCheck,
   podCaCheck,
+  unsealerCheck,
 ];

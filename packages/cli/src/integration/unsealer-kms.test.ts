@@ -1,0 +1,103 @@
+/** Tests an unsealer's key that is encrypted with AWS KMS, against moto on loopback. @module */
+import { execFileSync, spawn, type ChildProcess } from 'node:child_process';
+import { once } from 'node:events';
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { afterAll, beforeAll, describe, expect, jest, test } from '@jest/globals';
+import { createIdentity } from '@letterlock/client';
+import { writeKeyFile } from '../files/key-file.ts';
+import { freePort } from '../testing/relay.ts';
+import { createHome, runCli, splitCommandLine, startCli } from '../testing/run-cli.ts';
+
+jest.setTimeout(90_000);
+
+const installMilliseconds = 300_000;
+const home = createHome();
+let moto: ChildProcess;
+let endpoint = '';
+let arn = '';
+
+const chooseOptions = (credentials: object = { AWS_ACCESS_KEY_ID: 'test', AWS_SECRET_ACCESS_KEY: 'test' }) => ({
+  home,
+  environment: { AWS_ENDPOINT_URL: endpoint, AWS_EC2_METADATA_DISABLED: 'true', ...credentials },
+});
+const run = (command: string, credentials?: object) => runCli(splitCommandLine(command), chooseOptions(credentials));
+const buildRunCommand = (file: string): string =>
+  `unsealer run --encrypted-key ${file} --state state.json --address ${endpoint.replace('http', 'https')} --trust-boot ${'A'.repeat(43)}`;
+
+/** Resolves to the first match in a process's standard error. */
+function waitForLine(child: ChildProcess, pattern: RegExp): Promise<RegExpExecArray> {
+  let stderr = '';
+  return new Promise((resolve, reject) => {
+    child.stderr!.on('data', (chunk: Buffer) => {
+      const found = pattern.exec((stderr += chunk.toString()));
+      if (found !== null) resolve(found);
+    });
+    child.once('close', () => reject(new Error(`The process exited: ${stderr}`)));
+  });
+}
+
+beforeAll(async () => {
+  const install = join(import.meta.dirname, '../../../../tools/moto/install.sh');
+  const python = execFileSync(install, { encoding: 'utf8', timeout: installMilliseconds }).trim();
+  const port = await freePort();
+  endpoint = `http://127.0.0.1:${port}`;
+  moto = spawn(python, ['-m', 'moto.server', '-H', '127.0.0.1', '-p', String(port)], {
+    env: { AWS_EC2_METADATA_DISABLED: 'true', HOME: home.folder },
+    stdio: ['ignore', 'ignore', 'pipe'],
+  });
+  await waitForLine(moto, /Running on/);
+  const headers = {
+    'x-amz-target': 'TrentService.CreateKey',
+    'content-type': 'application/x-amz-json-1.1',
+    authorization:
+      'AWS4-HMAC-SHA256 Credential=test/20260101/eu-west-1/kms/aws4_request, SignedHeaders=host, Signature=0',
+  };
+  const created = await fetch(endpoint, { method: 'POST', headers, body: '{}' });
+  arn = ((await created.json()) as { KeyMetadata: { Arn: string } }).KeyMetadata.Arn;
+}, installMilliseconds);
+afterAll(async () => {
+  const exited = once(moto, 'close');
+  moto.kill();
+  await exited;
+  home[Symbol.dispose]();
+});
+
+describe('a key that is encrypted with AWS KMS', () => {
+  test('is created without a plain key file', async () => {
+    expect(await run(`unsealer init --name new --kms-key ${arn}`)).toMatchObject({ status: 0, stderr: '' });
+    expect(existsSync(home.path('new.key'))).toBe(false);
+    const { ciphertext } = JSON.parse(readFileSync(home.path('new.kms.json'), 'utf8')) as { ciphertext: string };
+    expect(Buffer.from(ciphertext, 'base64').includes('PRIVATE KEY')).toBe(false);
+  });
+
+  test('gives the unsealer the identity of the plain key', async () => {
+    const identity = createIdentity({ isSingleKey: true });
+    writeKeyFile(home.path('plain.key'), identity, false);
+    expect(await run(`unsealer encrypt-key --key plain.key --kms-key ${arn}`)).toMatchObject({ status: 0 });
+    const child = startCli(splitCommandLine(buildRunCommand('unsealer.kms.json')), chooseOptions());
+    const exited = once(child, 'close');
+    const [, id] = await waitForLine(child, /Starting the unsealer (\S+) /);
+    child.kill();
+    await exited;
+    expect(id).toBe(identity.id);
+  });
+
+  test('is refused if it is damaged', async () => {
+    const file = JSON.parse(readFileSync(home.path('new.kms.json'), 'utf8')) as { ciphertext: string };
+    const bytes = Buffer.from(file.ciphertext, 'base64');
+    bytes[bytes.length - 1]! ^= 1;
+    writeFileSync(home.path('damaged.json'), JSON.stringify({ ...file, ciphertext: bytes.toString('base64') }));
+    expect(await run(buildRunCommand('damaged.json'))).toMatchObject({
+      status: 8,
+      stderr: expect.stringContaining('is damaged'),
+    });
+  });
+
+  test('cannot be used without AWS credentials', async () => {
+    expect(await run(buildRunCommand('new.kms.json'), {})).toMatchObject({
+      status: 3,
+      stderr: expect.stringContaining('no AWS credentials'),
+    });
+  });
+});

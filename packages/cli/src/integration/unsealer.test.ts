@@ -1,0 +1,242 @@
+/** Tests an unsealer against a real server and a real etcd. Each test continues from the previous one. @module */
+import { once } from 'node:events';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { afterAll, beforeAll, describe, expect, jest, test } from '@jest/globals';
+import { createIdentity } from '@letterlock/client';
+import { generateSigningKey } from '@letterlock/crypto';
+import { encodeBase64url } from '@letterlock/protocol';
+import { buildMilliseconds, findPromtool, Scrapes } from '@letterlock/server/testing';
+import { readAdminCertificates } from '../files/admin-files.ts';
+import { writeKeyFile } from '../files/key-file.ts';
+import type { Context } from '../program/context.ts';
+import { certify, startDurableService, type DurableService } from '../testing/durable-service.ts';
+import { runCli, splitCommandLine, startCli } from '../testing/run-cli.ts';
+import { cardInstallMilliseconds, createSoftCards } from '../testing/soft-cards.ts';
+import { chooseVerification } from '../unsealer/choose-verification.ts';
+import { openStateFile, type StateStore } from '../unsealer/state-store.ts';
+import { serveStatus, UnsealerStatus } from '../unsealer/status-endpoint.ts';
+import { Unsealer, type PollReport } from '../unsealer/unsealer.ts';
+
+jest.setTimeout(90_000);
+
+const identity = createIdentity({ isSingleKey: true });
+let service: DurableService;
+let file: StateStore;
+let unsealer: Unsealer;
+let broken: 'read' | 'update' | undefined;
+
+/** Replaces the unsealer with one that has nothing in memory. */
+function restartUnsealer(fingerprint?: string): void {
+  unsealer?.[Symbol.dispose]();
+  const { address, replicaIdentity } = service;
+  const context = { now: () => Math.floor(Date.now() / 1000), signal: new AbortController().signal };
+  const fail = (): Promise<never> => Promise.reject(new Error('The disk is broken'));
+  unsealer = new Unsealer({
+    ...context,
+    identity,
+    fingerprint,
+    store: {
+      ...file,
+      read: () => (broken === 'read' ? fail() : file.read()),
+      update: (change) => (broken ? fail() : file.update(change)),
+    },
+    finder: {
+      find: async () => [{ shown: address, address: { origin: address, addresses: [new URL(address).host] } }],
+    },
+    verify: chooseVerification(
+      context as Context,
+      { trustBoot: [replicaIdentity] } as Parameters<typeof chooseVerification>[1],
+    ),
+    onUnsealed: () => undefined,
+  });
+}
+
+/** Polls twice, because the first poll after a restart may use a closed connection. */
+async function poll(): Promise<PollReport & { readonly server: string }> {
+  await unsealer.poll();
+  return { ...(await unsealer.poll()), server: await service.readState() };
+}
+
+async function waitUntil(condition: () => Promise<boolean>): Promise<void> {
+  while (!(await condition())) await sleep(50);
+}
+
+/** Returns the unsealer's alerts that fire for the server's metrics, or for those of an unsealer with this report. */
+async function listAlerts(report?: PollReport): Promise<readonly string[]> {
+  const status = new UnsealerStatus();
+  if (report !== undefined) status.record(report);
+  using endpoint = await serveStatus(status, 0, '127.0.0.1');
+  const scrapes = new Scrapes(findPromtool());
+  await scrapes.take({ target: report ? `http://127.0.0.1:${endpoint.port}` : service.healthOrigin() });
+  return scrapes.evaluate().holding.filter((name) => name.includes('Unsealer'));
+}
+
+const seal = (): Promise<unknown> => service.asAdmin((client) => client.seal());
+const listUnsealers = () => service.asAdmin(async (client) => (await client.unsealStatus()).unsealers);
+const readCheckpoint = () =>
+  service.asAdmin(async (client) => (await client.unsealStatus()).verifiedCheckpoint?.n ?? 0);
+const authorise = (certificate: string, gen: number) =>
+  service.asAdmin((client) => client.operate('unsealer.add', { certificate, gen }));
+
+/** Unseals in the next second, because the unsealer compares whole seconds. */
+async function unsealAsAdminLater(): Promise<void> {
+  await sleep(1010 - (Date.now() % 1000));
+  await service.unsealAsAdmin();
+}
+
+beforeAll(async () => {
+  service = await startDurableService();
+  file = openStateFile(service.home.path('state.json'));
+  restartUnsealer();
+}, buildMilliseconds);
+afterAll(async () => {
+  unsealer[Symbol.dispose]();
+  await service.close();
+});
+
+describe('an unsealer', () => {
+  test('says that a quorum must authorise it, and then pins the service and its share', async () => {
+    expect(await poll()).toMatchObject({ state: 'blocked', says: expect.stringContaining('quorum add-unsealer') });
+    await authorise(encodeBase64url(certify(identity, 'east')), 1);
+    expect(await listAlerts()).toEqual(['LetterlockUnsealerAbsent']);
+    expect(await poll()).toMatchObject({ state: 'ready' });
+    expect(await listAlerts()).toEqual([]);
+    expect(await file.read()).toMatchObject({ fingerprint: service.fingerprint, share: { generation: 1 } });
+  });
+
+  test('sends nothing to a server with another static identity', async () => {
+    await service.restart({ key: generateSigningKey() });
+    expect(await poll()).toMatchObject({
+      state: 'blocked',
+      says: expect.stringContaining('NOT the expected'),
+      server: 'sealed',
+    });
+    expect(await listAlerts(await poll())).toEqual(['LetterlockUnsealerBlocked']);
+  });
+
+  test.each(['read', 'update'] as const)('unseals nothing while it cannot %s its state', async (call) => {
+    if (call === 'read') await service.restart();
+    broken = call;
+    expect(await poll()).toMatchObject({ state: 'blocked', server: 'sealed' });
+    broken = undefined;
+  });
+
+  test('sends nothing if its share differs from the pinned hash, or the service from the given fingerprint', async () => {
+    const { share } = await file.read();
+    await file.update((state) => ({ ...state, share: { ...share!, commitment: 'A'.repeat(43) } }));
+    expect(await poll()).toMatchObject({ says: expect.stringContaining('does not match the pin'), server: 'sealed' });
+    await file.update((state) => ({ ...state, share: share! }));
+    restartUnsealer('A'.repeat(43));
+    expect(await poll()).toMatchObject({ says: expect.stringContaining(service.fingerprint), server: 'sealed' });
+  });
+
+  test('unseals a restarted server after it has restarted itself', async () => {
+    restartUnsealer();
+    expect(await poll()).toMatchObject({ state: 'ready', server: 'unsealed' });
+  });
+
+  test('confirms a seal only once the hold is stored, and holds on a store from before the seal', async () => {
+    const copy = await service.copyStore();
+    await seal();
+    broken = 'update';
+    expect(await poll()).toMatchObject({ state: 'holding' });
+    expect((await listUnsealers())![0]).not.toHaveProperty('holds');
+    broken = undefined;
+    await poll();
+    expect(await listUnsealers()).toMatchObject([{ holds: true }]);
+    expect(await listAlerts()).toEqual(['LetterlockUnsealerHolding']);
+    // Forget the checkpoint, so that only the hold can stop the unsealer.
+    await file.update((state) => ({ ...state, checkpoint: 0 }));
+    await service.restart({ copy });
+    restartUnsealer();
+    expect(await poll()).toMatchObject({
+      state: 'holding',
+      says: expect.stringContaining('an admin sealed'),
+      server: 'sealed',
+    });
+    await unsealAsAdminLater();
+    expect(await poll()).toMatchObject({ state: 'ready' });
+  });
+
+  test('holds after a rollback until admins accept it, and then unseals that store', async () => {
+    const copy = await service.copyStore();
+    const before = await readCheckpoint();
+    await waitUntil(async () => {
+      await service.asAdmin((client) => client.checkShare());
+      return (await readCheckpoint()) > before + 4;
+    });
+    await poll();
+    await service.restart({ copy });
+    expect(await poll()).toMatchObject({
+      state: 'holding',
+      says: expect.stringContaining('rolled back'),
+      server: 'sealed',
+    });
+    await unsealAsAdminLater();
+    expect(await poll()).toMatchObject({ state: 'ready' });
+    await service.restart();
+    expect(await poll()).toMatchObject({ state: 'ready', server: 'unsealed' });
+  });
+
+  test('unseals with its new share although it saw a change of the admins only while the change was pending', async () => {
+    const change = {
+      gen: 1,
+      k: 1,
+      admins: [service.admin.id],
+      certificates: [],
+      unsealers: [identity.id],
+      accept_single_holder: true,
+    };
+    await service.asAdmin((client) => client.operate('quorum.change', change));
+    await poll();
+    expect(await file.read()).toMatchObject({ share: { generation: 1 }, nextShare: { generation: 2 } });
+    await service.asAdmin(async (client) =>
+      client.checkNextShare({ change: (await client.quorumStatus()).change!.id }),
+    );
+    await waitUntil(() => service.asAdmin(async (client) => (await client.unsealStatus()).gen === 2));
+    await service.restart();
+    expect(await poll()).toMatchObject({ state: 'ready', server: 'unsealed' });
+  });
+});
+
+describe('letterlock unsealer run', () => {
+  test(
+    'unseals with a key on a PKCS#11 token, and "seal" names the unsealer that has not confirmed',
+    async () => {
+      using cards = createSoftCards();
+      cards.createCardToken('unsealer', '1234');
+      cards.createKeyPair({ token: 'unsealer', pin: '1234', type: 'EC:prime256v1', label: 'key', id: '01' });
+      const uri = `pkcs11:token=unsealer?module-path=${cards.module}&pin-source=env:PIN`;
+      const { home, address, fingerprint, replicaIdentity } = service;
+      const options = {
+        home,
+        environment: { ...cards.environment, PIN: '1234', LETTERLOCK_ADDRESS: address, LETTERLOCK_TRUST: fingerprint },
+      };
+      expect(await runCli(['unsealer', 'init', '--name', 'west', '--token', uri], options)).toMatchObject({
+        status: 0,
+      });
+      await authorise(readAdminCertificates([home.path('west.crt')])[0]!.der, 2);
+      const child = startCli(
+        splitCommandLine(`unsealer run --key ${uri} --state west.json --trust-boot ${replicaIdentity}`),
+        options,
+      );
+      const exited = once(child, 'close');
+      try {
+        await waitUntil(async () => (await openStateFile(home.path('west.json')).read()).share !== undefined);
+        await service.restart();
+        await waitUntil(async () => (await service.readState()) === 'unsealed');
+        writeKeyFile(home.path('anna.key'), service.admin, false);
+        expect(await runCli(['seal', '--key', 'anna.key'], options)).toMatchObject({
+          status: 0,
+          stdout: expect.stringMatching(/east has NOT confirmed[^]*west holds/),
+          stderr: expect.stringContaining('letterlock unsealer hold'),
+        });
+      } finally {
+        child.kill('SIGTERM');
+        await exited;
+      }
+      expect(child.exitCode).toBe(0);
+    },
+    cardInstallMilliseconds,
+  );
+});

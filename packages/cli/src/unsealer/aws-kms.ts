@@ -1,0 +1,101 @@
+/**
+ * Encrypts and decrypts an unsealer's key with AWS KMS. This is the only file that imports the AWS SDK. Import it
+ * dynamically, so that no other command loads the SDK.
+ * @module
+ */
+import { DecryptCommand, EncryptCommand, KMSClient } from '@aws-sdk/client-kms';
+import { SecretBytes } from '@letterlock/crypto';
+import { CommandError } from '../errors/exit-status.ts';
+
+/** A KMS key, named by the ARN of the key or of an alias. */
+export interface KmsKey {
+  readonly arn: string;
+  readonly region: string;
+}
+
+/** KMS binds the ciphertext to these values and logs them, and a key policy can require them. */
+const encryptionContext = { letterlock: 'unsealer-key' };
+const timeoutMilliseconds = 20_000;
+const deniedErrors = /^(?:AccessDenied|Disabled|KMSInvalidState|UnrecognizedClient|ExpiredToken|InvalidSignature)/;
+
+/**
+ * Encrypts at most 4096 bytes.
+ * @returns The ciphertext, and the ARN of the key, which differs from `key.arn` if that names an alias.
+ */
+export async function encryptWithKms(
+  key: KmsKey,
+  plaintext: SecretBytes,
+  signal: AbortSignal,
+): Promise<{ readonly arn: string; readonly ciphertext: Uint8Array }> {
+  const input = { KeyId: key.arn, Plaintext: plaintext.expose(), EncryptionContext: encryptionContext };
+  const { KeyId, CiphertextBlob } = await callKms('encrypt', key, signal, (client, abortSignal) =>
+    client.send(new EncryptCommand(input), { abortSignal }),
+  );
+  if (KeyId === undefined || CiphertextBlob === undefined) throw createIncompleteError();
+  return { arn: KeyId, ciphertext: CiphertextBlob };
+}
+
+export async function decryptWithKms(key: KmsKey, ciphertext: Uint8Array, signal: AbortSignal): Promise<SecretBytes> {
+  const input = { KeyId: key.arn, CiphertextBlob: ciphertext, EncryptionContext: encryptionContext };
+  const { Plaintext } = await callKms('decrypt', key, signal, (client, abortSignal) =>
+    client.send(new DecryptCommand(input), { abortSignal }),
+  );
+  if (Plaintext === undefined) throw createIncompleteError();
+  return SecretBytes.take(Plaintext);
+}
+
+async function callKms<T>(
+  action: 'encrypt' | 'decrypt',
+  { arn, region }: KmsKey,
+  signal: AbortSignal,
+  call: (client: KMSClient, signal: AbortSignal) => Promise<T>,
+): Promise<T> {
+  const client = new KMSClient({ region });
+  const timeout = AbortSignal.timeout(timeoutMilliseconds);
+  try {
+    return await call(client, AbortSignal.any([signal, timeout]));
+  } catch (error) {
+    signal.throwIfAborted();
+    const failed = `Cannot ${action} the unsealer's key with ${arn}`;
+    if (timeout.aborted)
+      throw new CommandError(
+        'unavailable',
+        `${failed}: AWS KMS did not respond within ${timeoutMilliseconds / 1000} s`,
+      );
+    throw explainKmsError(failed, action, error as NodeJS.ErrnoException);
+  } finally {
+    client.destroy();
+  }
+}
+
+/** Uses only the error's name and code, because the SDK's message can quote a response that holds the key. */
+function explainKmsError(failed: string, action: string, { name, code }: NodeJS.ErrnoException): CommandError {
+  if (name === 'CredentialsProviderError') {
+    return new CommandError(
+      'authentication',
+      `${failed}: no AWS credentials were found`,
+      'give the process an IAM role, or set AWS_PROFILE or AWS_ACCESS_KEY_ID',
+    );
+  }
+  if (name === 'NotFoundException')
+    return new CommandError('gone', `${failed}: that key does not exist`, 'check the ARN');
+  if (name === 'InvalidCiphertextException' || name === 'IncorrectKeyException')
+    return new CommandError('integrity', `${failed}: the file is damaged, or was encrypted with another key`);
+  if (deniedErrors.test(name)) {
+    const permission = action === 'encrypt' ? 'kms:Encrypt' : 'kms:Decrypt';
+    return new CommandError(
+      'denied',
+      `${failed}: AWS KMS refused the request (${name})`,
+      `check that the key is enabled, and that the credentials are valid and have the permission ${permission}`,
+    );
+  }
+  return new CommandError(
+    'unavailable',
+    `${failed}: the request failed (${code ?? name})`,
+    'check the connection to AWS KMS',
+  );
+}
+
+function createIncompleteError(): CommandError {
+  return new CommandError('unavailable', 'Cannot use the response of AWS KMS: it is incomplete');
+}

@@ -1,0 +1,57 @@
+/**
+ * Defines what an unsealer remembers outside the service's store. An empty state pins no share, so an unsealer that has
+ * lost its state unseals nothing until it has seen a verified, unsealed server again.
+ * @module
+ */
+import { hash, identifier, integer, oneOf, openObject, optional, seconds, type JcsValue } from '@letterlock/protocol';
+
+const sharePin = openObject({ instance: identifier, generation: integer(1), commitment: hash });
+
+const hold = openObject({
+  why: oneOf('sealed', 'rolled_back'),
+  /** The number of the seal. It is absent after a rollback, and if the server could not store the seal. */
+  epoch: optional(integer()),
+  /** When the unsealer learned of the seal or the rollback. */
+  at: seconds,
+});
+/** The record that stops an unsealer until admins have unsealed the service. */
+export type Hold = ReturnType<typeof hold>;
+
+const unsealerState = openObject({
+  /** The id of the unsealer's key. */
+  id: optional(hash),
+  /** The fingerprint of the service's instance key. */
+  fingerprint: optional(hash),
+  /** The hash of the unsealer's share of the generation in force. */
+  share: optional(sharePin),
+  /** The hash of the unsealer's share in a change of the admins that is still pending. */
+  nextShare: optional(sharePin),
+  /** The number of the latest audit checkpoint. A store with a lower number has been rolled back. */
+  checkpoint: optional(integer()),
+  /** When admins last unsealed the service with their shares, according to a verified server. */
+  adminsAt: optional(seconds),
+  hold: optional(hold),
+  /** When the unsealer last began to send its share. */
+  attemptedAt: optional(seconds),
+});
+export type UnsealerState = ReturnType<typeof unsealerState>;
+
+/** Parses a stored state, and retains the fields of newer releases. Returns undefined if the text is damaged. */
+export function parseState(text: string): UnsealerState | undefined {
+  try {
+    const value = JSON.parse(text) as JcsValue;
+    unsealerState(value, '');
+    return value as UnsealerState;
+  } catch {
+    return undefined;
+  }
+}
+
+export function formatState(state: UnsealerState): string {
+  return `${JSON.stringify(state, undefined, 2)}\n`;
+}
+
+/** Describes why an unsealer is holding, as a clause. */
+export function describeHold({ why }: Pick<Hold, 'why'>): string {
+  return why === 'sealed' ? 'an admin sealed the service' : 'the store was rolled back';
+}
