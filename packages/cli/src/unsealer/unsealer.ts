@@ -4,7 +4,14 @@
  * @module
  */
 import { isDeepStrictEqual } from 'node:util';
-import { inspectServer, type Boot, type Identity, type SharePin, type UnsealStatus } from '@letterlock/client';
+import {
+  inspectServer,
+  TrustError,
+  type Boot,
+  type Identity,
+  type SharePin,
+  type UnsealStatus,
+} from '@letterlock/client';
 import { isProblemError } from '@letterlock/protocol';
 import { isStoreOlder } from '../admin/rollback-check.ts';
 import { classifyUnavailable, type ReplicaAddress } from '../admin/unseal-replicas.ts';
@@ -283,11 +290,10 @@ function explainFailure(error: unknown): unknown {
       'a quorum of admins must authorise its certificate with "letterlock quorum add-unsealer"',
     );
   }
-  const { name, code, message = '' } = error as Partial<Record<'name' | 'code' | 'message', string>>;
-  if (name !== 'TrustError' || code !== 'fingerprint_mismatch') return error;
+  if (!(error instanceof TrustError) || error.code !== 'fingerprint_mismatch') return error;
   return new CommandError(
     'integrity',
-    message,
+    `Cannot trust the server: its fingerprint is ${error.actual}, NOT the pinned ${error.expected}`,
     'if admins rotated the instance key, give the new fingerprint with --trust or the chart value unsealer.fingerprint',
   );
 }
