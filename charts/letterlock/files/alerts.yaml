@@ -38,6 +38,36 @@ groups:
             The old replicas keep serving. Revert the upgrade, or set the chart value release.images to a signed release
             that lists the image. "kubectl letterlock doctor" names the replica, its digest and the cause
           guide: docs/how-to/runbook.md#an-upgrade-is-blocked
+      - alert: LetterlockUnsealerAbsent
+        expr: max(letterlock_unsealers{state="authorised"}) > max(letterlock_unsealers{state="present"})
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: An authorised unsealer is not polling any server
+          description: >-
+            If all servers restart now, they may stay sealed until admins unseal them. Check that the unsealer is
+            running, and read its log
+          guide: docs/how-to/runbook.md#an-unsealer-is-absent
+      - alert: LetterlockUnsealerHolding
+        expr: max(letterlock_unsealers{state="holding"}) > 0 or max(letterlock_unsealer_state{state="holding"}) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: An unsealer has stopped unsealing because of a seal or a rollback
+          description: >-
+            Find out who sealed the service or restored the store. The unsealer resumes once a quorum of admins has run
+            "letterlock unseal"
+          guide: docs/how-to/runbook.md#an-unsealer-is-holding
+      - alert: LetterlockUnsealerBlocked
+        expr: letterlock_unsealer_state{state="blocked"} == 1
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.instance }} would fail to unseal the servers'
+          description: >-
+            The unsealer is running, but it cannot reach or verify a server, or cannot use its own state. The last line
+            of its log names the cause
+          guide: docs/how-to/runbook.md#an-unsealer-is-blocked
       - alert: LetterlockUninitialised
         expr: letterlock_seal_state{state="uninitialised"} == 1
         for: 15m
