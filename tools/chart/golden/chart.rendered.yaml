@@ -93,9 +93,11 @@
 # durable:
 #+ /rules: {"apiGroups":[""],"resources":["pods"],"resourceNames":["letterlock-server-0","letterlock-server-1","letterlock-server-2"],"verbs":["delete","patch"]}
 #+ /rules: {"apiGroups":["apps"],"resources":["statefulsets"],"resourceNames":["letterlock-server"],"verbs":["get","patch"]}
+#+ /rules: {"apiGroups":[""],"resources":["configmaps"],"resourceNames":["letterlock-etcd-permit"],"verbs":["create","get","patch"]}
 # everything:
 #- /rules: {"apiGroups":[""],"resources":["pods"],"resourceNames":["letterlock-server-0","letterlock-server-1","letterlock-server-2"],"verbs":["delete","patch"]}
 #+ /rules: {"apiGroups":[""],"resources":["pods"],"resourceNames":["letterlock-server-0","letterlock-server-1","letterlock-server-2","letterlock-server-3","letterlock-server-4"],"verbs":["delete","patch"]}
+#- /rules: {"apiGroups":[""],"resources":["configmaps"],"resourceNames":["letterlock-etcd-permit"],"verbs":["create","get","patch"]}
 --- # rbac.authorization.k8s.io/v1 Role letterlock-system/letterlock-webhook-ca
 # everything: none
 --- # rbac.authorization.k8s.io/v1 RoleBinding letterlock-system/letterlock-webhook-ca
@@ -216,6 +218,7 @@ subjects: [ { kind: ServiceAccount, name: letterlock-clean-up, namespace: letter
 metadata: { labels: { <<: letterlock.labels }, annotations: { helm.sh/hook: post-delete, helm.sh/hook-weight: "-2", helm.sh/hook-delete-policy: "before-hook-creation,hook-succeeded" } }
 rules:
   - { apiGroups: [ "" ], resources: [ secrets ], resourceNames: [ letterlock-webhook-tls ], verbs: [ delete ] }
+  - { apiGroups: [ "" ], resources: [ configmaps ], resourceNames: [ letterlock-etcd-permit ], verbs: [ delete ] }
   - { apiGroups: [ coordination.k8s.io ], resources: [ leases ], resourceNames: [ letterlock-controller ], verbs: [ delete ] }
   - { apiGroups: [ apps ], resources: [ statefulsets ], resourceNames: [ letterlock-server ], verbs: [ get ] }
 # durable:
@@ -373,7 +376,9 @@ metadata: { labels: { <<: letterlock.labels } }
 rules:
   - { apiGroups: [ "" ], resources: [ secrets ], resourceNames: [ letterlock-etcd-client-tls, letterlock-etcd-member-tls, letterlock-etcd-client, letterlock-etcd-member ], verbs: [ get ] }
   - { apiGroups: [ "" ], resources: [ secrets ], resourceNames: [ letterlock-etcd-client-tls, letterlock-etcd-member-tls ], verbs: [ patch ] }
-  - { apiGroups: [ "" ], resources: [ secrets ], verbs: [ create ] }
+  - { apiGroups: [ "" ], resources: [ configmaps, secrets ], verbs: [ create ] }
+  - { apiGroups: [ "" ], resources: [ persistentvolumeclaims ], verbs: [ get ] }
+  - { apiGroups: [ apps ], resources: [ statefulsets ], resourceNames: [ letterlock-etcd ], verbs: [ get ] }
 # everything: none
 --- # rbac.authorization.k8s.io/v1 RoleBinding letterlock-system/letterlock-etcd-certificates
 # durable:
@@ -420,8 +425,7 @@ spec:
             - --listen-peer-urls=https://0.0.0.0:2380
             - --initial-advertise-peer-urls=https://$(POD_NAME).letterlock-etcd.letterlock-system.svc:2380
             - --listen-metrics-urls=http://0.0.0.0:2381
-            - --initial-cluster=letterlock-etcd-0=https://letterlock-etcd-0.letterlock-etcd.letterlock-system.svc:2380,letterlock-etcd-1=https://letterlock-etcd-1.letterlock-etcd.letterlock-system.svc:2380,letterlock-etcd-2=https://letterlock-etcd-2.letterlock-etcd.letterlock-system.svc:2380
-            - --initial-cluster-token=letterlock-system
+            - --initial-cluster=$(PERMITTED_MEMBERS)
             - --client-cert-auth
             - --trusted-ca-file=/etc/etcd/tls/ca.crt
             - --cert-file=/etc/etcd/tls/tls.crt
@@ -433,7 +437,13 @@ spec:
             - --tls-min-version=TLS1.3
             - --enable-grpc-gateway=false
             - --quota-backend-bytes=2147483648
-          env: [ { name: POD_NAME, valueFrom: { fieldRef: { fieldPath: metadata.name } } } ]
+          env:
+            - { name: POD_NAME, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
+            - { name: ETCD_FORCE_NEW_CLUSTER, valueFrom: { configMapKeyRef: { name: letterlock-etcd-permit, key: forceNewCluster, optional: true } } }
+            - { name: ETCD_INITIAL_CLUSTER_STATE, valueFrom: { configMapKeyRef: { name: letterlock-etcd-permit, key: state, optional: true } } }
+            - { name: ETCD_INITIAL_CLUSTER_TOKEN, valueFrom: { configMapKeyRef: { name: letterlock-etcd-permit, key: token, optional: true } } }
+            - { name: PERMITTED_MEMBERS, valueFrom: { configMapKeyRef: { name: letterlock-etcd-permit, key: members, optional: true } } }
+          terminationMessagePolicy: FallbackToLogsOnError
           ports: [ { name: client, containerPort: 2379 }, { name: peer, containerPort: 2380 }, { name: metrics, containerPort: 2381 } ]
           livenessProbe: { httpGet: { path: /livez?exclude=serializable_read, port: metrics }, periodSeconds: 10, timeoutSeconds: 10, failureThreshold: 6, initialDelaySeconds: 10 }
           readinessProbe: { httpGet: { path: /readyz, port: metrics }, periodSeconds: 5, timeoutSeconds: 5 }
@@ -450,7 +460,7 @@ spec:
 # everything: none
 --- # batch/v1 Job letterlock-system/letterlock-etcd-certificates-163da0f8
 # durable:
-metadata: { labels: { <<: letterlock.labels } }
+metadata: { labels: { <<: letterlock.labels, app.kubernetes.io/component: etcd-certificates } }
 spec:
   backoffLimit: 20
   manualSelector: true
