@@ -26,6 +26,8 @@ export interface Head {
   readonly registered: Entry | undefined;
   /** Whether this was the first read of the stored checkpoints since the server was last unsealed. */
   readonly isFirstRead: boolean;
+  /** Whether the checkpoint is the first of a new instance key, which was stored together with its predecessor. */
+  readonly isHandover: boolean;
 }
 /**
  * The latest checkpoint that this process has read, and the time of that read. The time comes from the wall clock,
@@ -97,7 +99,8 @@ export class CheckpointChain {
     // predecessor would then look like tampering to `audit verify`.
     const revision = Math.max(storeRevision, decodeRestoreRecord(entries[3])?.rev ?? 0);
     const jws = decodeEntry(entries[0]);
-    const n = jws === undefined ? 0 : readIfSigned(jws, verifier)?.n;
+    const claims = jws === undefined ? undefined : readIfSigned(jws, verifier);
+    const n = jws === undefined ? 0 : claims?.n;
     // Another replica may have replaced the instance key a moment ago. This process is about to follow that change.
     if (n === undefined && (await isKeyReplaced(store, verifier, options))) return undefined;
     try {
@@ -110,7 +113,8 @@ export class CheckpointChain {
       const isFirstLook = this.#seen === undefined;
       this.#remember({ n, jws, at: this.#options.clock.nowSeconds() }, verifier);
       const modRevision = entries[0]?.modRevision ?? 0;
-      return { n, jws, modRevision, revision, registered: entries[1], isFirstRead: isFirstLook };
+      const isHandover = claims?.former !== undefined;
+      return { n, jws, modRevision, revision, registered: entries[1], isFirstRead: isFirstLook, isHandover };
     } catch (error) {
       // Do not report a rollback of the store if admins unsealed the service during this read. By unsealing, the admins
       // accepted the store's current contents.

@@ -109,6 +109,12 @@ export class Checkpoints {
     // Admins unsealed an older copy of the store, which has fewer checkpoints than the audit sinks have already
     // received. Checkpoint numbers will repeat, so restart forwarding from the latest checkpoint in that store.
     if (head?.isFirstRead === true && head.n < (this.#lastForwarded ?? 0)) this.#lastForwarded = undefined;
+    if (head !== undefined && this.#lastForwarded === undefined) {
+      // Start with the latest checkpoint, because the previous process may have exited before its sink wrote it. Fix the
+      // start at the first read, because nobody else is sure to forward the checkpoints of a new instance key.
+      this.#firstForwarded = Math.max(1, head.n - (head.isHandover ? 1 : 0));
+      this.#lastForwarded = this.#firstForwarded - 1;
+    }
     return head;
   }
 
@@ -302,13 +308,11 @@ export class Checkpoints {
   }
 
   /**
-   * Forwards one batch of checkpoints to the sink. The first call after startup also forwards the latest existing
-   * checkpoint, because the previous process may have exited before its sink wrote that checkpoint.
+   * Forwards one batch of checkpoints to the sink.
    * @returns Whether all checkpoints up to `through` have been forwarded.
    */
   async #forward(through: number, options: CallOptions): Promise<boolean> {
-    const from = (this.#lastForwarded ?? Math.max(through - 1, 0)) + 1;
-    if (this.#lastForwarded === undefined) this.#firstForwarded = from;
+    const from = this.#lastForwarded! + 1;
     for (let n = from; n <= Math.min(through, from + forwardBatchSize - 1); n += 1) {
       const jws = await this.chain.read(n, options);
       if (jws !== undefined) {
@@ -318,8 +322,7 @@ export class Checkpoints {
       }
       this.#lastForwarded = n;
     }
-    this.#lastForwarded ??= through;
-    return this.#lastForwarded >= through;
+    return this.#lastForwarded! >= through;
   }
 
   /**

@@ -99,6 +99,20 @@ describe('the checkpoint chain', () => {
   });
 
   test.each([
+    { name: 'had only read the chain before', isRunning: true },
+    { name: 'starts afterwards', isRunning: false },
+  ])('sends both checkpoints of the handover to the sink of a replica that $name', async ({ isRunning }) => {
+    const first = startReplica(oldKey);
+    await first.act();
+    const second = startReplica(oldKey, 'BBBBBBBBBBA');
+    if (isRunning) await second.checkpoints.check();
+    await handOver(oldKey, newKey);
+    second.checkpoints.use(newKey);
+    await second.act();
+    expect(verify([...first.lines(), ...second.lines()], newKey)).toMatchObject({ findings: [], checkpoints: 4 });
+  });
+
+  test.each([
     { name: 'another key signed', copy: () => forge(thirdKey, 2, { next: thirdKey.thumbprint }) },
     { name: 'is an ordinary checkpoint', copy: () => forge(oldKey, 2) },
   ])('raises the alarm for a handover that $name', async ({ copy }) => {
