@@ -58,7 +58,7 @@ export async function confirmInitialAdmins(
   const threshold = given.threshold ?? (await readThreshold(through));
   const question = [
     `The service will have these admins, and any ${threshold} of them can unseal it:`,
-    ...admins.map(({ id, name }) => `  ${id}  ${name ?? ''}`),
+    ...admins.map(({ id, name }) => `  ${id} ${name ?? ''}`.trimEnd()),
     'Compare each id with the one that its admin gave you.',
   ];
   if (await confirm(context.terminal, question, `give --certificates and --threshold ${threshold}`))

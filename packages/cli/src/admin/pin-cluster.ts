@@ -61,9 +61,9 @@ export async function offerRestoredCluster(
   if (isSameAccount && sharesKey(before, found.keys) && (!before.isReachable || isSameChoice(before, found))) return;
   const question = [
     `The service ${fingerprint} is pinned to another cluster. Your share would go to a server in this one:`,
-    `  context      ${found.context ?? 'none'}`,
-    `  issuer       ${found.issuer}`,
-    ...found.keys.map(({ kid = '' }) => `  signing key  ${kid}`),
+    `  context: ${found.context ?? 'none'}`,
+    `  issuer: ${found.issuer}`,
+    ...found.keys.map(({ kid = '' }) => `  signing key: ${kid}`),
     'Accept it only if you know that the backup was restored into this cluster.',
   ];
   const advice = `if you restored the backup into this cluster, run: ${suggest('unseal --restored --trust-cluster')}`;

@@ -27,7 +27,7 @@ export function formatMemberRows({ admins, unsealers, k }: Members): readonly Ro
 /** Returns rows that show the old and the new set, with a mark on each member who leaves or joins. */
 export function formatChangeRows(before: Members, after: Members): readonly Row[] {
   const mark = (members: readonly QuorumMember[], others: readonly QuorumMember[], word: string): readonly string[] =>
-    members.map((member) => `${formatMember(member)}${others.some(({ id }) => id === member.id) ? '' : `  ${word}`}`);
+    members.map((member) => `${formatMember(member)}${others.some(({ id }) => id === member.id) ? '' : ` ${word}`}`);
   return [
     ['old threshold', `${before.k} of ${before.admins.length}`],
     ['old admin', mark(before.admins, after.admins, 'REMOVED')],
@@ -94,7 +94,7 @@ export function toQuorumResult({ gen, k, admins, unsealers, rotating, change }: 
 /** Returns the sentences that every signer of a change must see. */
 export function describeRisks({ admins, k }: Members, rotatesInstanceKey: boolean): readonly string[] {
   return [
-    'The old shares open nothing that is written after the change, but they still open every backup from before it.',
+    'The old shares open no record that is stored after the change, but they still open every backup from before it.',
     rotatesInstanceKey
       ? 'The instance key is rotated too, so the service gets a new fingerprint. Every client, keeper and unsealer refuses the service until you pin that fingerprint. Admins who check their new shares pin it automatically.'
       : 'Old shares plus an old backup still yield the instance key, with which an attacker can impersonate the service. --rotate-instance-key replaces that key too, after which every client must pin the service again.',

@@ -103,8 +103,8 @@ const unsealerRisk =
 export const quorumAddUnsealerCommand = defineCommand({
   description:
     `An unsealer is a process that unseals restarted servers with nobody present. ${unsealerRisk}\n\n` +
-    `Adding an unsealer needs a quorum of admins. ${inTurn} To remove an unsealer, use "letterlock quorum ` +
-    'change" with --remove, which also replaces the master key.',
+    `Adding an unsealer needs a quorum of admins. ${inTurn} To remove an unsealer, use ` +
+    '"letterlock quorum change --remove NAME", which also replaces the master key.',
   arguments: { '<certificate>': 'the certificate of the unsealer, as "letterlock unsealer init" writes it' },
   options: turnOptions,
   examples: {
