@@ -31,7 +31,7 @@ export async function openAdminRoute(context: Context, options: AdminRouteOption
   const service = await readService(context);
   return {
     service,
-    resolveFingerprint: () => resolveTrustedFingerprint(context, service, options),
+    resolveFingerprint: () => resolveTrustedFingerprint(context, service, { isRestored: options.isRestored ?? false }),
     [Symbol.dispose]: () => undefined,
   };
 }

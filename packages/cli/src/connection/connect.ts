@@ -190,7 +190,8 @@ export function requireKeyFile(path: string | undefined, action: string): string
 /**
  * Returns the service fingerprint to trust: the value of `--trust`, the pinned fingerprint, or a fingerprint that the
  * user confirms at a prompt.
- * @param options - `isRestored` is the value of --restored, for a command that has this option.
+ * @param options - An admin's command sets `isRestored`, to the value of --restored or to false, so that a server with a
+ * former fingerprint is recognised.
  * @throws CommandError if `--trust` contradicts the pinned fingerprint, the service cannot prove its identity, or the
  * user does not confirm the fingerprint.
  */
