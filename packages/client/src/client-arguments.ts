@@ -140,7 +140,6 @@ export const methods = {
   enrol: { token, options: optional(options<EnrolOptions>({ ...callMembers, onSending: nullable(callback) })) },
   bindingKey: { binding: options(bindingMembers), options: callOptions },
   envelopeKey: { options: callOptions },
-  quorumStatus: { options: callOptions },
   releases: { options: callOptions },
   bindingTarget: {
     binding: options({ ...bindingMembers, keyHeldBy: optional(kinds.keyHolder), to: optional(kinds.identityIds) }),

@@ -6,7 +6,6 @@ import type {
   Evidence,
   ExplainRequest,
   ExplainResponse,
-  QuorumStatusResponse,
   ReleasesResponse,
   Grant,
   OperationArguments,
@@ -474,14 +473,6 @@ export class LetterlockClient implements Disposable {
    */
   async grants(options: GrantsOptions = {}): Promise<readonly Grant[]> {
     return listGrants(this.#session, options.who, new Deadline(options));
-  }
-
-  /**
-   * Returns the admins and unsealers that are in force, and the pending change of them if there is one.
-   * @throws LetterlockError 'sealed', or 'bad_proof' unless the identity is an admin, a new admin or an unsealer.
-   */
-  async quorumStatus(options?: CallOptions): Promise<QuorumStatusResponse> {
-    return this.#send({ route: 'quorumStatus' }, options);
   }
 
   /**

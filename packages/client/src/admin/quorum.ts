@@ -1,5 +1,5 @@
 /**
- * Follows and completes a change of the admins (docs/protocol.md#82-changing-the-admins). A quorum approves the change
+ * Follows and completes a change of the admins (docs/protocol.md#83-changing-the-admins). A quorum approves the change
  * with the operation `quorum.change`, and it takes effect once every admin of the new set has checked their new share.
  * @module
  */
