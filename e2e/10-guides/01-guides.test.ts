@@ -109,6 +109,7 @@ export const steps: readonly Step[] = [
   },
   createBlocksStep('the monitoring guide reads health and metrics', readBlocks('docs/how-to/monitoring.md')),
   createSectionsStep('the guide enlarges the bundled etcd', sectionGroups.enlarge),
+  createBlocksStep('the guide replaces an admin', readBlocks('docs/how-to/change-the-admins.md')),
   createSectionsStep('the guide uninstalls the durable installation', sectionGroups.uninstall),
   createSectionsStep('the guide installs without Helm and uninstalls by hand', sectionGroups.withoutHelm),
   createLeftoversStep('uninstalling by hand leaves no cluster-wide objects'),

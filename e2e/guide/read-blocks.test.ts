@@ -10,6 +10,7 @@ describe('a Kubernetes guide', () => {
   test.each([
     'docs/how-to/install-on-kubernetes.md',
     'docs/how-to/operations.md',
+    'docs/how-to/change-the-admins.md',
     'docs/tutorials/deliver-secrets-to-pods.md',
     'docs/how-to/configure-secret-delivery.md',
     'docs/how-to/write-secrets-for-pods.md',
