@@ -4,7 +4,8 @@
  */
 import { readOperation, type VerifyingKey } from '@letterlock/crypto';
 import {
-  formatArgumentsObject, lifetimes,
+  formatArgumentsObject,
+  lifetimes,
   operationDeclarations,
   ProblemError,
   type Operation,

@@ -27,7 +27,13 @@ const recorded: ReadonlySet<string> = new Set([
  * left out, because they would not fit.
  * @returns Undefined if the operation needs no such record.
  */
-export function formatArgumentsObject({ op, args }: { readonly op: string; readonly args: object }): string | undefined {
+export function formatArgumentsObject({
+  op,
+  args,
+}: {
+  readonly op: string;
+  readonly args: object;
+}): string | undefined {
   return recorded.has(op) ? `${op} ${canonicalize({ ...(args as JcsObject), certificates: undefined })}` : undefined;
 }
 

@@ -31,7 +31,18 @@ class Log {
     for (const [name, object] of records) {
       const seq = (this.#seq += 1);
       const caller = { cb: 'none', factor: 'admin', listener: 'direct', reason: 'ok', who: id };
-      const line = canonicalize({ ...caller, act: name, at: seq * 100, obj: object, outcome, rep, req, seq, v: 1, void: [] });
+      const line = canonicalize({
+        ...caller,
+        act: name,
+        at: seq * 100,
+        obj: object,
+        outcome,
+        rep,
+        req,
+        seq,
+        v: 1,
+        void: [],
+      });
       this.lines.push(line);
       this.#run.add(auditRecordDigest(line));
     }
@@ -55,12 +66,19 @@ function read(lines: readonly string[], afterCheckpoint = 0, fingerprint = insta
   return { findings: report.findings, changes: listUndoneChanges(report) };
 }
 
+/** Matches a list of one string that contains the text, or an empty list if there is no text. */
+const containing = (text: string | undefined) => [text ?? []].flat().map((each) => expect.stringContaining(each));
+
 describe('NewerTrail', () => {
   test.each([
     { key: 'a key that the old key named as its successor', next: { next: otherKey.thumbprint }, isVerified: true },
     { key: 'any other key', next: {}, isVerified: false },
   ])('reports isVerified: $isVerified for a record that is signed by $key', ({ next, isVerified }) => {
-    const { lines } = new Log().record('init', 'sys/seal').sign(instanceKey, next).record('identity.revoke', `id/${id}`).sign(otherKey);
+    const { lines } = new Log()
+      .record('init', 'sys/seal')
+      .sign(instanceKey, next)
+      .record('identity.revoke', `id/${id}`)
+      .sign(otherKey);
     const { changes, findings } = read(lines, 1);
     expect(changes).toMatchObject([{ act: 'identity.revoke', isVerified }]);
     expect(findings).toHaveLength(isVerified ? 0 : 1);
@@ -79,7 +97,7 @@ describe('NewerTrail', () => {
   ])('reports $finding for a log that $log', ({ from, to, after, finding }) => {
     const log = new Log();
     for (let count = 0; count < 4; count += 1) log.record('secret.read', 'secret/db').sign();
-    expect(read(log.lines.slice(from, to), after).findings).toEqual(finding ? [expect.stringContaining(finding)] : []);
+    expect(read(log.lines.slice(from, to), after).findings).toEqual(containing(finding));
   });
 });
 
@@ -98,7 +116,7 @@ describe('listUndoneChanges()', () => {
     { act: 'identity.revoke', obj: `id/${id}`, outcome: 'refused', command: undefined },
   ])('suggests "$command" for $act of $obj', ({ act, obj, args, outcome, command }) => {
     const { changes } = read(new Log().record(act, obj, args, outcome).sign().lines);
-    expect(changes.map((each) => each.command)).toEqual(command ? [expect.stringContaining(command)] : []);
+    expect(changes.map((each) => each.command)).toEqual(containing(command));
   });
 
   test('does not let an unsigned record hide the deletion of a grant', () => {
@@ -110,7 +128,12 @@ describe('listUndoneChanges()', () => {
   });
 
   test('leaves out a one-time secret only if it was certainly sent after the backup', () => {
-    const { lines } = new Log().record('unseal', 'sys/seal').sign().record('wrap.store', wrap).record('wrap.open', wrap).sign();
+    const { lines } = new Log()
+      .record('unseal', 'sys/seal')
+      .sign()
+      .record('wrap.store', wrap)
+      .record('wrap.open', wrap)
+      .sign();
     expect(read(lines, 0).changes).toEqual([]);
     expect(read(lines, 1).changes).toMatchObject([{ act: 'wrap.open' }]);
   });

@@ -192,7 +192,11 @@ export class NewerTrail {
     const lines = replica.get(record.seq) ?? [];
     this.#replicas.set(record.rep, replica.set(record.seq, lines));
     if (lines.some((line) => line.digest.equals(digest))) return;
-    lines.push({ digest, isFiller: record.act === 'audit.void', record: this.#isSelected(record) ? record : undefined });
+    lines.push({
+      digest,
+      isFiller: record.act === 'audit.void',
+      record: this.#isSelected(record) ? record : undefined,
+    });
     this.#lastRecordAt = Math.max(this.#lastRecordAt, record.at);
   }
 }

@@ -19,7 +19,9 @@ const admin = createIdentity({ isSingleKey: true });
 const [alice, bob, carol] = [createIdentity(), createIdentity(), createIdentity()];
 const nowSeconds = Math.floor(Date.now() / 1000);
 const validity = { notBeforeSeconds: nowSeconds - 60, notAfterSeconds: nowSeconds + 3600 };
-const certificate = certificatePem(createSelfSignedCertificate({ key: admin.signingKey, commonName: 'a', ...validity }));
+const certificate = certificatePem(
+  createSelfSignedCertificate({ key: admin.signingKey, commonName: 'a', ...validity }),
+);
 const clients: LetterlockClient[] = [];
 let server: RunningServer;
 let backup: CheckedBackup;
@@ -46,7 +48,11 @@ async function start(auditFile: string): Promise<void> {
     'audit-sinks': `file:${home.path(auditFile)}`,
   };
   const waitsForInitialisation = store.size > 0;
-  server = await startServer(loadConfig({ flags }), { decorateStore: () => store, workloadPorts: fake.ports, waitsForInitialisation });
+  server = await startServer(loadConfig({ flags }), {
+    decorateStore: () => store,
+    workloadPorts: fake.ports,
+    waitsForInitialisation,
+  });
   if (waitsForInitialisation)
     await as(admin).giveShare({ pin: { acceptUnpinned: true }, boot: server.bootFingerprint });
 }
@@ -114,7 +120,8 @@ async function reapply(files: readonly string[], options: ReapplyOptions & { rea
   const afterCheckpoint = options.after === undefined ? backup.checkpoint!.n : undefined;
   const log = await readNewerLog(context, files, { fingerprint: server.fingerprint!, afterCheckpoint });
   const result = await reapplyThrough(context, { client: as(admin) }, log, options);
-  const listCommands = (state: string) => result.changes.filter((each) => each['state'] === state).map((each) => each['command']);
+  const listCommands = (state: string) =>
+    result.changes.filter((each) => each['state'] === state).map((each) => each['command']);
   return { ...result, listCommands, printed: context.printed.join('') };
 }
 
@@ -128,7 +135,10 @@ const listRepeatable = (): readonly string[] => [
 describe('before anything is repeated', () => {
   test.each([
     { form: 'an audit file', wrap: (line: string) => line },
-    { form: 'kubectl logs with prefixes', wrap: (line: string) => `[pod/server-0/server] 2027-01-01T00:00:00Z ${line}\r` },
+    {
+      form: 'kubectl logs with prefixes',
+      wrap: (line: string) => `[pod/server-0/server] 2027-01-01T00:00:00Z ${line}\r`,
+    },
     { form: "a collector's JSON", wrap: (line: string) => JSON.stringify({ stream: 'stdout', log: `${line}\n` }) },
   ])('offers to repeat the changes in $form, and prints commands for the others', async ({ wrap }) => {
     const lines = lost.flatMap((line) => [wrap(line), '{"level":"info","msg":"Served"}', 'a plain line']);
@@ -174,7 +184,8 @@ describe('before anything is repeated', () => {
   });
 
   test("refuses another installation's log, and a file without audit lines", async () => {
-    const read = (lines: readonly string[], fingerprint: string) => readNewerLog(createContext(), [writeLog(lines)], { fingerprint });
+    const read = (lines: readonly string[], fingerprint: string) =>
+      readNewerLog(createContext(), [writeLog(lines)], { fingerprint });
     await expect(read(lost, alice.id)).rejects.toMatchObject({ exit: 'integrity' });
     await expect(read(['{"level":"info"}'], server.fingerprint!)).rejects.toThrow('no audit lines');
   });

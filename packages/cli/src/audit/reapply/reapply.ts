@@ -81,7 +81,10 @@ export async function readNewerLog(
 }
 
 /** Prints the undone changes on standard error without contacting the service, and returns them for JSON output. */
-export function showUndoneChanges(context: Pick<Context, 'output'>, { trail, afterCheckpoint }: NewerLog): readonly Result[] {
+export function showUndoneChanges(
+  context: Pick<Context, 'output'>,
+  { trail, afterCheckpoint }: NewerLog,
+): readonly Result[] {
   const report = trail.report({ afterCheckpoint });
   const changes = listUndoneChanges(report);
   warnOfFindings(context, report);
@@ -123,8 +126,11 @@ export async function reapplyThrough(
   if (planned.some((change) => change.repeat !== undefined && !states.has(change)))
     output.warn('Unverified changes are not repeated. If you recognise them, add --include-unverified.');
   if (offered.length > 0 && dryRun !== true) {
-    const question = [`Repeat the changes that are marked "offered" (${offered.length})? A revocation cannot be undone.`];
-    if (yes !== true && !(await confirm(terminal, question, 'add --yes'))) throw createUsageError('Nothing was repeated');
+    const question = [
+      `Repeat the changes that are marked "offered" (${offered.length})? A revocation cannot be undone.`,
+    ];
+    if (yes !== true && !(await confirm(terminal, question, 'add --yes')))
+      throw createUsageError('Nothing was repeated');
     for (const change of offered) {
       try {
         await change.repeat!();

@@ -230,7 +230,9 @@ export function listUndoneChanges(
   // A secret that was created after the backup does not come back, so there is nothing to revoke or destroy.
   const neverBackedUp = new Set(
     records
-      .filter(({ act, at, isVerified }) => ['wrap.store', 'secret.write'].includes(act) && isVerified && at > backupBefore)
+      .filter(
+        ({ act, at, isVerified }) => ['wrap.store', 'secret.write'].includes(act) && isVerified && at > backupBefore,
+      )
       .map(({ obj }) => obj),
   );
   const latest = new Map<string, { readonly record: TrailRecord; readonly description: Description }>();

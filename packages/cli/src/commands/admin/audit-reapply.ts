@@ -56,7 +56,10 @@ export const auditReapplyCommand = defineCommand({
 
 function parseCheckpoint(text: string | undefined): number | undefined {
   if (text !== undefined && !/^\d{1,15}$/.test(text))
-    throw createUsageError('Cannot use --after-checkpoint: it must be a whole number', 'give the number that the restore printed');
+    throw createUsageError(
+      'Cannot use --after-checkpoint: it must be a whole number',
+      'give the number that the restore printed',
+    );
   return text === undefined ? undefined : Number(text);
 }
 
