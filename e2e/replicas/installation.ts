@@ -34,7 +34,12 @@ export class Installation implements AsyncDisposable {
   readonly #clients: LetterlockClient[] = [];
   #fingerprint = '';
 
-  private constructor(etcd: EtcdServer, ports: readonly [number, number, number], peerPorts: readonly number[]) {
+  private constructor(
+    etcd: EtcdServer,
+    ports: readonly [number, number, number],
+    peerPorts: readonly number[],
+    hasAuditFiles: boolean,
+  ) {
     this.#etcd = etcd;
     this.folder = mkdtempSync(join(tmpdir(), 'letterlock-replicas-'));
     this.admins = Object.fromEntries(
@@ -51,6 +56,7 @@ export class Installation implements AsyncDisposable {
           args: [
             ...args,
             ...(peerArguments[index] ?? []),
+            ...(hasAuditFiles ? [`--audit-sinks=file:${join(this.folder, `audit-${port}.jsonl`)}`] : []),
             `--listen-direct=127.0.0.1:${port}`,
             `--public-origins=https://127.0.0.1:${port},${sharedOrigin}`,
           ],
@@ -60,12 +66,17 @@ export class Installation implements AsyncDisposable {
 
   /**
    * Starts all replicas. The first is initialised and therefore unsealed. The others stay sealed, unless `hasPeers`
-   * lets the replicas attest and unseal each other.
+   * lets the replicas attest and unseal each other. With `hasAuditFiles`, each writes `audit-<port>.jsonl` in `folder`.
    */
-  static async start({ hasPeers = false } = {}): Promise<Installation> {
+  static async start({ hasPeers = false, hasAuditFiles = false } = {}): Promise<Installation> {
     const etcd = await EtcdServer.start();
     const peerPorts = hasPeers ? [await freePort(), await freePort(), await freePort()] : [];
-    const created = new Installation(etcd, [await freePort(), await freePort(), await freePort()], peerPorts);
+    const created = new Installation(
+      etcd,
+      [await freePort(), await freePort(), await freePort()],
+      peerPorts,
+      hasAuditFiles,
+    );
     for (const replica of created.replicas) {
       await replica.start();
       if (replica === created.replicas[0]) await created.#initialise(replica);
