@@ -1,5 +1,5 @@
 /**
- * Upgrades a durable installation of commit 2488e399 that has data and running pods. Signed upgrades and a rollback
+ * Upgrades a durable installation of commit 2488e399 that has data and running pods. A signed upgrade and a rollback
  * follow, and an unsigned upgrade that is reverted. Pods receive a canary secret throughout.
  * @module
  */
@@ -36,15 +36,15 @@ import {
   restartAgents,
   rollOutWhileCreatingPods,
   signRelease,
+  signRetiredRelease,
   toDigestValues,
 } from './releases.ts';
 
 let releasedAgent: ReturnType<typeof toDigestValues>;
 let releasedServer: ReturnType<typeof toDigestValues>;
 let base: object;
-/** The values of release 1, which the unsigned upgrade starts from and is reverted to. */
+/** The values of release 2, which the unsigned upgrade starts from and is reverted to. */
 let first: object;
-let second: object;
 
 async function signAsQuorum(world: World, words: string): Promise<void> {
   const file = `${words.split(' ')[1]}.signed`;
@@ -66,7 +66,7 @@ function evict(world: World, pod: Server): Outcome {
   return world.tryKubectl(`create --raw /api/v1/namespaces/${serviceNamespace}/pods/${pod}/eviction -f -`, { input });
 }
 
-/** Waits until a server's pod has been replaced by a Ready pod with the image of release 1. */
+/** Waits until a server's pod has been replaced by a Ready pod with the image of release 2. */
 async function waitForReplacement(world: World, pod: Server, before: ReturnType<typeof listPods>): Promise<void> {
   const findPod = () => listPods(world, 'server').find(({ name }) => name === pod);
   const isReplaced = (): boolean => {
@@ -119,15 +119,15 @@ const allSteps: readonly Step[] = [
     seconds: 600,
     async run(world) {
       world.letterlock('key generate --out release.key');
-      const images = await buildImageValues(world, 1);
-      first = { ...base, ...images, release: await signRelease(world, 1, releasedAgent.digest) };
+      const images = await buildImageValues(world, 2);
+      first = { ...base, ...images, release: await signRelease(world, 2, releasedAgent.digest) };
       await signAsQuorum(world, `quorum images ${releasedServer.digest} ${images.image.digest}`);
       // The release key cannot be approved yet, so this one upgrade lists the old agent by hand too.
       const { repository, digest } = releasedAgent;
       const agent = { ...images.agent, formerImages: [`${repository}@${digest}`], formerDigests: [digest] };
       const words = prepareUpgrade(world, { ...first, agent });
       // The released servers close their webhook before they leave its Service.
-      await rollOutWhileCreatingPods(world, words, { number: 1, password: 'canary', mayBeUnreachable: true });
+      await rollOutWhileCreatingPods(world, words, { number: 2, password: 'canary', mayBeUnreachable: true });
     },
   },
   {
@@ -144,9 +144,9 @@ const allSteps: readonly Step[] = [
     title: 'a signed upgrade without formerImages needs no admin and refuses no pod',
     seconds: 600,
     async run(world) {
-      const images = await buildImageValues(world, 2);
-      second = { ...base, ...images, release: await signRelease(world, 2, releasedAgent.digest) };
-      await rollOutWhileCreatingPods(world, prepareUpgrade(world, second), { number: 2, password: 'canary' });
+      const images = await buildImageValues(world, 3);
+      const second = { ...base, ...images, release: await signRelease(world, 3, releasedAgent.digest) };
+      await rollOutWhileCreatingPods(world, prepareUpgrade(world, second), { number: 3, password: 'canary' });
       await startReader(world, 'second', 'canary');
       assert.deepEqual(listAgentDigests(world, 'second'), [images.agent.image.digest]);
     },
@@ -172,7 +172,7 @@ const allSteps: readonly Step[] = [
     seconds: 600,
     async run(world) {
       await rollOutWhileCreatingPods(world, `rollback ${release} ${namespaceFlag}`, {
-        number: 1,
+        number: 2,
         password: 'upgraded',
       });
       await restartAgents(world, 'second');
@@ -186,7 +186,7 @@ const allSteps: readonly Step[] = [
     async run(world) {
       first = JSON.parse(world.helm(`get values ${release} ${namespaceFlag} -o json`)) as object;
       const started = performance.now();
-      world.helm(prepareUpgrade(world, { ...first, ...(await buildImageValues(world, 2)) }), { seconds: 120 });
+      world.helm(prepareUpgrade(world, { ...first, ...(await buildImageValues(world, 3)) }), { seconds: 120 });
       await world.eventually('the rollout was not paused', () => readPartition(world) === '2', 90);
       world.note(`paused after ${formatSecondsSince(started)}`);
       await withForwards(world, { namespace: serviceNamespace, pods: [servers[0]], port: 9090 }, async ([place]) => {
@@ -198,7 +198,7 @@ const allSteps: readonly Step[] = [
       await world.eventually('the new replica had not asked to be unsealed', isRefused, 90);
       const { status, stdout } = world.tryLetterlock('kubernetes doctor');
       assert.notEqual(status, 0);
-      assert.match(stdout, /letterlock-server-2 .* release 1 does not list it/);
+      assert.match(stdout, /letterlock-server-2 .* release 2 does not list it/);
       world.note(/^.*server images.*$/m.exec(stdout)![0]);
     },
   },
@@ -238,7 +238,7 @@ const allSteps: readonly Step[] = [
     async run(world) {
       const listServing = () => listPods(world, 'server').map(({ uid }) => uid);
       const before = listServing().slice(0, 2);
-      await rollOutWhileCreatingPods(world, prepareUpgrade(world, first), { number: 1, password: 'rolled-back' });
+      await rollOutWhileCreatingPods(world, prepareUpgrade(world, first), { number: 2, password: 'rolled-back' });
       assert.deepEqual(listServing().slice(0, 2), before);
       assert.equal(readPartition(world), '0');
       assert.equal(world.kubectl(`${namespaceFlag} get pods -l letterlock.dev/upgrade-paused -o name`), '');
@@ -246,18 +246,19 @@ const allSteps: readonly Step[] = [
   },
   {
     title: 'an agent is refused once a quorum has raised the lowest number above its release',
-    seconds: 600,
+    seconds: 240,
     async run(world) {
-      await rollOutWhileCreatingPods(world, prepareUpgrade(world, second), { number: 2, password: 'rolled-back' });
+      // The pod then looks as if release 1 had injected it, which saves another rollout.
+      world.kubectl(`-n ${shop} annotate --overwrite pod second letterlock-release=${await signRetiredRelease(world)}`);
       await signAsQuorum(world, 'quorum min-release 2');
-      await restartAgents(world, 'first', 'second');
-      await writePassword(world, 'last');
-      await waitForReader(world, 'second', 'last');
+      await restartAgents(world, 'second');
       const logs = `${namespaceFlag} logs -l app.kubernetes.io/component=server --tail=200`;
       await world.eventually('no server refused the agent of release 1', () =>
         world.kubectl(logs).includes('release 1 is below the lowest accepted number, 2'),
       );
-      await waitForReader(world, 'first', 'rolled-back');
+      await writePassword(world, 'last');
+      await waitForReader(world, 'first', 'last');
+      await waitForReader(world, 'second', 'rolled-back');
     },
   },
 ];

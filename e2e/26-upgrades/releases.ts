@@ -9,8 +9,8 @@ import { chart, release } from '../run/installation.ts';
 import { podSpec, waitForPassword } from '../run/workloads.ts';
 import type { World } from '../run/world.ts';
 
-/** The names of the server image and the agent image of each release. */
-export const releaseImages = { 1: ['server', 'agent'], 2: ['successor', 'agent-successor'] } as const;
+/** The names of the server image and the agent image of each release. Number 1 is left for a retired one. */
+export const releaseImages = { 2: ['server', 'agent'], 3: ['successor', 'agent-successor'] } as const;
 export type ReleaseNumber = keyof typeof releaseImages;
 
 /** Builds the chart's values for an image that is pulled by its digest. */
@@ -29,9 +29,21 @@ export async function buildImageValues(world: World, number: ReleaseNumber) {
 export async function signRelease(world: World, number: ReleaseNumber, formerAgent?: string): Promise<object> {
   const { image, agent } = await buildImageValues(world, number);
   const former = formerAgent === undefined ? '' : ` --former-agent-digest ${formerAgent}`;
-  const words = `release sign --key release.key --number ${number} --release-version 1.${number}.0 --server-digest ${image.digest} --agent-digest ${agent.image.digest}${former}`;
-  return { images: world.letterlock(words).trim() };
+  return {
+    images: sign(world, number, `--server-digest ${image.digest} --agent-digest ${agent.image.digest}${former}`),
+  };
 }
+
+/** Signs the images of release 3 with the number 1. */
+export async function signRetiredRelease(world: World): Promise<string> {
+  const { image, agent } = await buildImageValues(world, 3);
+  return sign(world, 1, `--server-digest ${image.digest} --agent-digest ${agent.image.digest}`);
+}
+
+const sign = (world: World, number: number, digests: string): string =>
+  world
+    .letterlock(`release sign --key release.key --number ${number} --release-version 1.${number}.0 ${digests}`)
+    .trim();
 
 /** Writes the values to a file, and returns the Helm command that upgrades to them. */
 export function prepareUpgrade(world: World, values: object): string {

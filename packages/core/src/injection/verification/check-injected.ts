@@ -93,8 +93,8 @@ export function checkInjected(pod: Pod, imageId: string, forms: AcceptedAgentCon
   const agents = (pod.spec.initContainers ?? []).filter(({ name }) => name === agentContainerName);
   const subject: Subject = { pod, imageId, forms, agents };
   const check = applyRules(subject);
-  if (check.isInjected || forms.verifyRelease === undefined || agents[0] === undefined) return check;
-  const image = String(agents[0]['image']);
+  const image = agents[0]?.['image'];
+  if (check.isInjected || forms.verifyRelease === undefined || typeof image !== 'string') return check;
   const imageDigests = listReleasedDigests(pod, image, forms.settings, forms.verifyRelease);
   if (imageDigests.length === 0) return check;
   const settings = forms.settings.map((each) => ({ ...each, image }));
