@@ -3,7 +3,7 @@
  * @module
  */
 import { listAcceptedSettings, imageReason, type RefusedReplica, type AcceptedAgentConfigs } from '@letterlock/core';
-import { unlistedImageReason } from '@letterlock/protocol';
+import { unlistedImageReason, workloadLifetimes } from '@letterlock/protocol';
 import type { Config } from '../config/config.ts';
 import { createConfigError, describeUnreadableFile } from '../config/faults.ts';
 import { listHosts } from '../process/address.ts';
@@ -236,7 +236,18 @@ export function openKubernetes(parts: ServerParts, api: ApiClient | undefined): 
       const { webhook: address, health } = config.listen;
       if (health !== undefined && config.peers.length > 1) {
         const canAdmit = (): boolean => webhook?.isServing() === true && controller.hasBindings;
-        monitor = runReplicaMonitor({ api, namespace, pod, canAdmit, isSealed, port: health.port, clock, log });
+        const hasWrongClock = (): boolean => clock.isOutvoted(workloadLifetimes.backdated);
+        monitor = runReplicaMonitor({
+          api,
+          namespace,
+          pod,
+          canAdmit,
+          isSealed,
+          hasWrongClock,
+          port: health.port,
+          clock,
+          log,
+        });
         components.defer(monitor.stop);
       }
       if (address === undefined || injection === undefined) return;

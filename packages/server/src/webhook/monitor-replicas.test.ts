@@ -31,13 +31,14 @@ async function serving(): Promise<Readonly<Record<string, boolean>>> {
   );
 }
 
-const createMonitor = (number: number, canAdmit = () => true, isSealed = () => false) =>
+const createMonitor = (number: number, canAdmit = () => true, isSealed = () => false, hasWrongClock = () => false) =>
   createReplicaMonitor({
     api,
     namespace,
     pod: `letterlock-server-${number}`,
     canAdmit,
     isSealed,
+    hasWrongClock,
     responds: async (address) => !gone.has(address),
     nowSeconds: () => nowSeconds,
     log: pino({ enabled: false }),
@@ -49,6 +50,20 @@ beforeEach(async () => {
   nowSeconds = deletedSeconds;
   for (const number of [0, 1, 2]) await createPod(`letterlock-server-${number}`);
   await createPod('letterlock-etcd-0', {});
+});
+
+test('a replica whose clock is wrong leaves the Service until the clock is corrected, unless it is the last one', async () => {
+  let isWrong = true;
+  const monitors = [0, 1, 2].map((number) => createMonitor(number, undefined, undefined, () => isWrong));
+  for (const { check } of monitors) await check();
+  expect(await serving()).toMatchObject({
+    'letterlock-server-0': false,
+    'letterlock-server-1': false,
+    'letterlock-server-2': true,
+  });
+  isWrong = false;
+  await monitors[0]!.check();
+  expect(await serving()).toMatchObject({ 'letterlock-server-0': true });
 });
 
 describe('a replica that does not respond', () => {

@@ -30,6 +30,8 @@ export interface ReplicaMonitorOptions {
   readonly canAdmit: () => boolean;
   /** Whether this replica is sealed. */
   readonly isSealed: () => boolean;
+  /** Whether this replica's clock is so wrong that the API server would reject its certificate. The default is false. */
+  readonly hasWrongClock?: () => boolean;
   /** Checks whether the replica at this IP address responds within a short timeout. */
   readonly responds: (address: string) => Promise<boolean>;
   readonly nowSeconds: () => number;
@@ -67,7 +69,7 @@ interface Replica extends ServerPod {
 }
 
 const awaySuffix = '-away';
-/** The suffix of a sealed replica that stays out on purpose. Servers of older releases would remove `-away` from it. */
+/** The suffix of a replica that stays out on purpose. Servers of older releases would remove `-away` from it. */
 const waitingSuffix = '-waiting';
 const suffixes = /(?:-away|-waiting)+$/;
 const missesUntilAway = 2;
@@ -88,7 +90,9 @@ export function createReplicaMonitor(options: ReplicaMonitorOptions): ReplicaMon
     const replicas = await list();
     own = replicas.find(({ name }) => name === pod);
     const members = replicas.filter(({ uid, isAway }) => !isAway && (misses.get(uid) ?? 0) === 0);
-    const isYielding = own !== undefined && options.isSealed() && members.some((peer) => takesPrecedence(peer, own!));
+    const yieldsTo = (peer: Replica): boolean =>
+      (options.isSealed() && takesPrecedence(peer, own!)) || (options.hasWrongClock?.() === true && peer !== own);
+    const isYielding = own !== undefined && members.some(yieldsTo);
     if (isYielding) {
       hasJoined = false;
       if (!own!.labels[modeLabel]!.endsWith(waitingSuffix)) await setSuffix(own!, waitingSuffix);
