@@ -4,7 +4,7 @@ import { limits } from '@letterlock/protocol';
 import type { Permitted } from '../policy/index.ts';
 import { systemPaths, type AttestedBoot } from '../seal/index.ts';
 import { FakeAttestor, FaultyStore, receivedDirect, SealWorld } from '../testing.ts';
-import { MemoryStore } from '../store/index.ts';
+import { alreadyApplied, MemoryStore } from '../store/index.ts';
 import { readReleasePolicy, Releases } from './releases.ts';
 
 const digest = (pair: string): string => `sha256:${pair.repeat(32)}`;
@@ -39,7 +39,8 @@ async function install(own: Partial<AttestedBoot> = buildPod(3)) {
   return {
     world,
     store,
-    barrier,
+    releases,
+    sign,
     approve,
     withdraw: async (id: string) => releases.withdrawKey(...(await sign('release_key.withdraw', { id }))),
     async raise(args: { n: number; keep_images?: boolean }) {
@@ -121,6 +122,18 @@ describe('release keys', () => {
     const obj = `sys/releases/${key.thumbprint}`;
     expect((await world.auditRecords()).at(-1)).toMatchObject({ act: 'release_key.withdraw', obj });
     await expect(withdraw(key.thumbprint)).rejects.toMatchObject({ code: 'not_found' });
+  });
+
+  test('stay withdrawn when the approval or the withdrawal is sent again', async () => {
+    const { releases, sign, policy } = await install();
+    const approval = await sign('release_key.approve', { id: otherKey.thumbprint });
+    const withdrawal = await sign('release_key.withdraw', { id: otherKey.thumbprint });
+    await releases.approveKey(...approval);
+    await releases.withdrawKey(...withdrawal);
+    const { reason } = alreadyApplied();
+    await expect(releases.withdrawKey(...withdrawal)).rejects.toMatchObject({ reason });
+    await expect(releases.approveKey(...approval)).rejects.toMatchObject({ reason });
+    expect((await policy()).keys).toEqual([key.thumbprint]);
   });
 
   test('are limited in number', async () => {
