@@ -264,6 +264,9 @@ export default defineConfig({
       modules: [...cliModules, `${core}/injection`, `${core}/binding`],
     }),
     restrictLayer('packages/cli/src/unsealer/aws-kms.ts', { modules: [...cliModules, '@aws-sdk/client-kms'] }),
+    restrictLayer('packages/cli/src/{backup,commands/backup}/*.ts', {
+      modules: [...cliModules, core, '@letterlock/server/etcd-store'],
+    }),
     restrictLayer('packages/cli/src/pkcs12/*.ts', { modules: [...cliModules, 'node-forge'] }),
     {
       files: ['packages/core/src/**/*.ts', 'packages/protocol/src/**/*.ts'],

@@ -100,7 +100,7 @@ describe('the sources', () => {
     // These files and lines name the options of other programs.
     const foreignFile =
       /\/(?:pkcs11|kubernetes|run)\/|(?:pkcs12|create-binding|hand-over-secrets|secret-manager|secret-import\/import-secret)\.ts$/;
-    const foreignLine = /kubectl|curl|helm|--create-namespace|--request-timeout|--field-selector/i;
+    const foreignLine = /kubectl|curl|helm|--create-namespace|--request-timeout|--field-(?:selector|manager)/i;
 
     const unknown = readLines(['packages/cli/src/**/*.ts'])
       .filter(({ file, line }) => !foreignFile.test(file) && !foreignLine.test(line))

@@ -20,6 +20,7 @@ const commandGroups: Readonly<Record<string, string>> = {
   audit: 'Verify and show the audit trail',
   kubernetes: 'Inspect an installation in Kubernetes; "kubectl letterlock" runs these and all other commands',
   init: 'Initialise a service, or create an admin’s key and certificate',
+  backup: 'Back up the store, and verify or fetch backups',
   share: 'Check your share of the master key (admins only)',
   image: 'Inspect container images',
   unsealer: 'Create and run an unsealer, which unseals the service without the admins',
@@ -379,6 +380,28 @@ const commandTable: CommandTable = {
     'unsealer reset': {
       summary: 'Erase the stored state of an unsealer',
       load: async () => (await import('../commands/unsealer/unsealer-state.ts')).unsealerResetCommand,
+    },
+  },
+  'Backups:': {
+    backup: {
+      summary: 'Write a verified, encrypted backup of the store',
+      load: async () => (await import('../commands/backup/backup.ts')).backupCommand,
+    },
+    'backup verify': {
+      summary: 'Check a backup file, offline',
+      load: async () => (await import('../commands/backup/backup-verify.ts')).backupVerifyCommand,
+    },
+    'backup list': {
+      summary: 'List the backups that the chart has scheduled',
+      load: async () => (await import('../commands/backup/backup-fetch.ts')).backupListCommand,
+    },
+    'backup fetch': {
+      summary: 'Copy a scheduled backup to this machine',
+      load: async () => (await import('../commands/backup/backup-fetch.ts')).backupFetchCommand,
+    },
+    restore: {
+      summary: 'Restore a backup, after saving the current data',
+      load: async () => (await import('../commands/backup/restore.ts')).restoreCommand,
     },
   },
   'This program:': {

@@ -2,7 +2,7 @@
 import { importVerifyingKey, type VerifyingKey } from '@letterlock/crypto';
 import { decodeSealConfiguration } from '../seal/records/seal-configuration.ts';
 import { systemPaths } from '../seal/records/system-records.ts';
-import { backupPaths, type CallOptions, type Store } from '../store/index.ts';
+import { backupPaths, decodeRestoreRecord, type CallOptions, type Store } from '../store/index.ts';
 
 /** The facts in a seal configuration. Only an unseal verifies them. */
 export interface StoredInstallation {
@@ -17,7 +17,8 @@ export interface StoredInstallation {
 
 /** What a store holds. `unreadable` means data without a readable seal configuration. */
 export type StoreContents =
-  | { readonly is: 'empty' | 'restoring' | 'unreadable' }
+  | { readonly is: 'empty' | 'unreadable' }
+  | { readonly is: 'restoring'; readonly fingerprint: string | undefined }
   | { readonly is: 'installation'; readonly installation: StoredInstallation };
 
 /** Decodes a seal configuration, or returns undefined if it is missing or damaged. */
@@ -37,9 +38,10 @@ export function describeInstallation(seal: Uint8Array | undefined): StoredInstal
  * @throws 'unavailable'
  */
 export async function describeStore(store: Pick<Store, 'range'>, options?: CallOptions): Promise<StoreContents> {
-  const read = async (key: string) => (await store.range({ key }, options)).entries[0]?.value;
-  if ((await read(backupPaths.restoring)) !== undefined) return { is: 'restoring' };
-  const installation = describeInstallation(await read(systemPaths.seal));
+  const read = async (key: string) => (await store.range({ key }, options)).entries[0];
+  const restoring = await read(backupPaths.restoring);
+  if (restoring !== undefined) return { is: 'restoring', fingerprint: decodeRestoreRecord(restoring)?.fingerprint };
+  const installation = describeInstallation((await read(systemPaths.seal))?.value);
   if (installation !== undefined) return { is: 'installation', installation };
   const { entries } = await store.range({ prefix: '', limit: 1 }, options);
   return { is: entries.length === 0 ? 'empty' : 'unreadable' };

@@ -103,7 +103,7 @@ describe('restoreStore()', () => {
     await expect(restoreStore(disturbed, backup, { nowSeconds })).rejects.toMatchObject({
       reason: 'restore_disturbed',
     });
-    expect(await describeStore(store)).toEqual({ is: 'restoring' });
+    expect(await describeStore(store)).toEqual({ is: 'restoring', fingerprint: backup.header.fingerprint });
   });
 
   test('splits large values into transactions that etcd accepts', async () => {

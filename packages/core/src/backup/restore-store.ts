@@ -42,6 +42,7 @@ export async function restoreStore(
     at: options.nowSeconds,
     backup_at: header.at,
     ckpt: checkpoint?.n ?? 0,
+    fingerprint: header.fingerprint,
     id: randomIdentifier(),
     rev: checkpoint?.rev ?? 0,
     v: 1,

@@ -3,7 +3,16 @@
  * keys, so the records are neither encrypted nor authenticated, and anyone who can write to the store can forge them.
  * @module
  */
-import { identifier, integer, openObject, parseCanonical, seconds, type Reader } from '@letterlock/protocol';
+import {
+  hash,
+  identifier,
+  integer,
+  openObject,
+  optional,
+  parseCanonical,
+  seconds,
+  type Reader,
+} from '@letterlock/protocol';
 import type { CallOptions, Entry, Store } from './store.ts';
 
 /** The store keys of the records. A backup contains none of them. */
@@ -24,6 +33,8 @@ const restoreRecord = openObject({
   backup_at: seconds,
   /** The number of the backup's last audit checkpoint, or 0 if it has none. */
   ckpt: integer(),
+  /** The fingerprint of the restored installation. */
+  fingerprint: optional(hash),
   /** A random value that differs for each restore. */
   id: identifier,
   /** The store revision that the backup's last audit checkpoint names. */

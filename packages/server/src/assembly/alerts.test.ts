@@ -6,8 +6,10 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, describe, expect, jest, test } from '@jest/globals';
+import { recordBackup } from '@letterlock/core';
 import { certificatePem, createSelfSignedCertificate, generateSigningKey, randomIdentifier } from '@letterlock/crypto';
 import { connectMember } from '../etcd/etcd-member.ts';
+import { EtcdStore } from '../etcd/etcd-store.ts';
 import { buildMilliseconds, EtcdServer } from '../etcd/testing/etcd-server.ts';
 import { FakeApi } from '../kube/testing/fake-api.ts';
 import { systemClock } from '../process/system-clock.ts';
@@ -18,6 +20,7 @@ import {
   applyAdminOperation,
   createIdentity,
   giveShare,
+  initialise,
   startTestServer,
   createWrapEnvelope,
   type TestIdentity,
@@ -389,6 +392,22 @@ describe('the alerts fire for', () => {
     const scrapes = new Scrapes(program);
     await scrapes.take({ letterlock: server.healthOrigin });
     expect(listFiring(scrapes)).toContain('LetterlockUninitialised');
+    expect(listFiring(scrapes)).not.toContain('LetterlockBackupTooOld');
+
+    await initialise(server, 2);
+    const store = new EtcdStore({
+      endpoints: [member.endpoint],
+      credentials: member.credentials,
+      prefix: 'letterlock/',
+    });
+    cleanUp.defer(() => store.close());
+    const isTooOld = async (ageHours?: number): Promise<boolean> => {
+      if (ageHours !== undefined) await recordBackup(store, systemClock.nowSeconds() - ageHours * 3600);
+      await scrapes.take({ letterlock: server.healthOrigin });
+      return listFiring(scrapes).includes('LetterlockBackupTooOld');
+    };
+    expect([await isTooOld(), await isTooOld(35), await isTooOld(37)]).toEqual([true, false, true]);
+
     const targets = { letterlock: server.healthOrigin };
     await scrapes.takeWhen(targets, /letterlock_certificate_not_after_seconds\{use="store_member"\}/);
     await member.kill();

@@ -4,7 +4,7 @@
  */
 import { X509Certificate } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { RedeemedNonces } from '@letterlock/core';
+import { readLastBackupTime, type RedeemedNonces } from '@letterlock/core';
 import { serviceStates } from '@letterlock/protocol';
 import { Counter, Gauge, type Registry } from 'prom-client';
 import type { RunningAudit } from '../audit/run-audit.ts';
@@ -16,7 +16,7 @@ import type { ServerParts } from './server-parts.ts';
 
 /** The components from which the gauges read their values. */
 export type GaugeSources = ReadinessSources &
-  Pick<ServerParts, 'installation' | 'storage' | 'certificates'> & {
+  Pick<ServerParts, 'installation' | 'storage' | 'certificates' | 'config'> & {
     readonly audit: RunningAudit;
     readonly redeemed: RedeemedNonces;
     readonly kubernetes: OpenedKubernetes | undefined;
@@ -67,6 +67,15 @@ const gauges: Readonly<Record<string, readonly [help: string, read: Read, label?
     ({ storage }) =>
       storage.members().flatMap(({ endpoint, isUp }) => (isUp === undefined ? [] : [[endpoint, Number(isUp)]])),
     'member',
+  ],
+  letterlock_backup_last_success_seconds: [
+    'Unix time of the last verified backup, or 0 if there has been none',
+    readBackupTime,
+  ],
+  letterlock_backup_max_age_seconds: [
+    'Age from which the last backup counts as too old, or 0 if backups are not monitored or there is nothing to back up',
+    ({ config, storage, installation }) =>
+      storage.isTransient || installation.state === 'uninitialised' ? 0 : config.backup.maxAgeSeconds,
   ],
   letterlock_audit_records: [
     'Audit records that this server process has created since it started',
@@ -217,6 +226,16 @@ async function countUnsealers({ installation }: GaugeSources): Promise<Reading> 
     ['present', unsealers.filter(({ seen = Infinity }) => seen < unsealerPresentSeconds).length],
     ['holding', unsealers.filter(({ holds }) => holds === true).length],
   ];
+}
+
+/** Reads the time of the last backup from the store. Returns undefined if the store does not respond quickly. */
+async function readBackupTime({ storage }: GaugeSources): Promise<Reading> {
+  if (storage.isTransient) return 0;
+  try {
+    return (await readLastBackupTime(storage.store, { signal: AbortSignal.timeout(1000) })) ?? 0;
+  } catch {
+    return undefined;
+  }
 }
 
 /** Reads one value from each audit sink. Sinks of the same kind share a label, so their values are summed. */

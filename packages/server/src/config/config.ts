@@ -128,6 +128,7 @@ function compose(settings: SettingValues, ca: RotationTimes) {
       collector: { ...collector, minVersion: minimumTls },
       keepSeconds: settings['audit.keepFor'],
     },
+    backup: { maxAgeSeconds: settings['backup.maxAge'] },
     log: mapping('log.'),
   };
 }

@@ -1,4 +1,5 @@
 /** Lists the checks of `doctor` that cover the operation of a durable installation. @module */
+import { backupCheck } from './backup.ts';
 import type { ClusterCheck } from './cluster-check.ts';
 import { etcdCertificatesCheck } from './etcd-certificates.ts';
 import { etcdMembersCheck } from './etcd-members.ts';
@@ -13,4 +14,5 @@ export const operationChecks: readonly ClusterCheck[] = [
   etcdQuotaCheck,
   podCaCheck,
   unsealerCheck,
+  backupCheck,
 ];

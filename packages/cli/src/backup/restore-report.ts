@@ -1,0 +1,51 @@
+/** Tells the user what a restore does and what it brings back. @module */
+import type { StoredInstallation } from '@letterlock/core';
+import { formatTime } from '../terminal/time-text.ts';
+import type { RestorePlan } from './run-restore.ts';
+
+/** Returns the lines that the user reads before confirming a restore. */
+export function describeRestore(
+  { backup, target, contents, savePath }: RestorePlan,
+  formatAdmin: (id: string) => string,
+): readonly string[] {
+  const present = contents.is === 'installation' ? contents.installation : undefined;
+  const saving = `Its current data is first saved to ${savePath}, encrypted to the same key.`;
+  const fate = {
+    installation: saving,
+    unreadable: saving,
+    empty: 'The store is empty.',
+    restoring: 'An earlier restore was interrupted, after it had saved any data that the store held.',
+    lost: 'etcd has lost most of its volumes, so a new etcd cluster is started, and any surviving volume is retained. A surviving volume has newer data than this backup: see docs/how-to/runbook.md#etcd-has-lost-most-of-its-volumes.',
+  }[contents.is];
+  return [
+    '',
+    `This returns ${target.name} to ${formatTime(backup.header.at)}. ${fate}`,
+    target.cluster === undefined
+      ? 'Stop every server before you continue.'
+      : 'The servers are stopped meanwhile, which discards their logs. Save those first if they are your only audit log.',
+    '',
+    'The restore undoes every change since then:',
+    '- Identities, grants and envelope keys that were revoked or retired are valid again.',
+    '- One-time secrets that were opened can be opened once more, and destroyed versions exist again.',
+    '- Secrets, versions and identities that were added are gone.',
+    ...describeAdmins(backup.installation, present, formatAdmin),
+    'Bindings that are missing keep their values until you apply them again.',
+    '',
+  ];
+}
+
+function describeAdmins(
+  restored: StoredInstallation,
+  present: StoredInstallation | undefined,
+  formatAdmin: (id: string) => string,
+): readonly string[] {
+  if (present?.inst === restored.inst && present.generation === restored.generation) return [];
+  const { threshold, admins } = restored;
+  const removed = present?.inst === restored.inst ? admins.filter((id) => !present.admins.includes(id)) : [];
+  return [
+    `- The admins, unsealers and keys of that time are in force. Unsealing needs ${threshold} of: ${admins.map(formatAdmin).join(', ')}.`,
+    ...(removed.length === 0
+      ? []
+      : [`- These removed admins are admins again: ${removed.map(formatAdmin).join(', ')}.`]),
+  ];
+}

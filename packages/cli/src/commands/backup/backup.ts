@@ -1,0 +1,110 @@
+/** `letterlock backup`: writes a verified, encrypted backup of the store. @module */
+import { basename, dirname, join } from 'node:path';
+import { describeStore, recordBackup, type StoreContents, type StoredInstallation } from '@letterlock/core';
+import type { SealingKey } from '@letterlock/crypto';
+import { parseRecipient, readRecipient } from '../../backup/backup-keys.ts';
+import { scheduleName } from '../../backup/backup-volume.ts';
+import { deleteAbandonedParts, pruneBackups } from '../../backup/prune-backups.ts';
+import { explainStoreError, findStore, type StoreTarget } from '../../backup/reach-store.ts';
+import { describeBackup } from '../../backup/read-backup.ts';
+import { storeOptions } from '../../backup/store-options.ts';
+import { formatBackupName, writeBackup } from '../../backup/write-backup.ts';
+import { CommandError, createUsageError } from '../../errors/exit-status.ts';
+import { checkTarget } from '../../files/write-file.ts';
+import { read } from '../../kubernetes/kubectl.ts';
+import { defineCommand } from '../../program/command.ts';
+
+export const backupCommand = defineCommand({
+  description:
+    'Reads every record of the store at one revision, and writes the records to a file that is encrypted to a ' +
+    'public key. The file gets its name only after it has been read back and verified. The service keeps running, ' +
+    'and may be sealed. No admin key is needed.\n\n' +
+    "By default, the command uses the installation in kubectl's cluster, where you must be allowed to read the " +
+    "Secret with etcd's client certificate and to forward ports to etcd. Outside Kubernetes, give --config.",
+  options: {
+    '--to <key>':
+      'the key to encrypt to: a certificate, a public key, a key file or a pkcs11: URI; default: the chart value backup.certificate',
+    '--out <file>': 'the file to write; default: letterlock-TIME.backup',
+    '--folder <folder>': 'the folder for letterlock-TIME.backup; default: the current folder',
+    '--keep <number>': 'afterwards, delete all but this many intact backups of this installation from --folder',
+    ...storeOptions,
+  },
+  singleValued: { '--to': 'a backup is encrypted to one key, so take one backup for each key' },
+  examples: {
+    'letterlock backup --to backup.crt': "back up the installation in kubectl's cluster",
+    'letterlock backup --to backup.crt --config letterlock.yaml --folder /var/backups --keep 7':
+      'back up a service outside Kubernetes, and keep seven backups',
+  },
+  async run(context, { options }) {
+    const { signal, output } = context;
+    if (options.out !== undefined && options.folder !== undefined)
+      throw createUsageError('Cannot back up: --out and --folder are both given', 'give one of them');
+    const keep = parseKeep(options);
+    const nowSeconds = context.now();
+    const path = options.out ?? join(options.folder ?? '.', formatBackupName(nowSeconds));
+    checkTarget(path, false, 'name another file with --out');
+    const given = options.to === undefined ? undefined : await readRecipient(context, options.to);
+    const target = await findStore(context, options);
+    const to = given ?? (await readChartRecipient(target));
+    if (keep !== undefined) deleteAbandonedParts(dirname(path), nowSeconds);
+    using connected = await context.progress('Connecting to the store', target.connect());
+    const { store } = connected;
+    const write = async () => {
+      const snapshot = await store.snapshot({ signal });
+      const installation = requireInstallation(await describeStore(snapshot, { signal }));
+      return writeBackup(snapshot, { path, installation, to, nowSeconds, signal });
+    };
+    const backup = await context.progress('Backing up', write()).catch((error: unknown) => {
+      throw explainStoreError(error, 'back up the store');
+    });
+    await recordBackup(store, nowSeconds, { signal }).catch(() =>
+      output.warn('The backup is good, but its time could not be written to the store, so alerts will not count it.'),
+    );
+    const { inst } = backup.header;
+    const pruned =
+      keep === undefined
+        ? undefined
+        : await pruneBackups(dirname(path), { verified: basename(path), inst, keep, signal });
+    for (const name of pruned?.skipped ?? [])
+      output.warn(`${name} is damaged or belongs to another installation. It stays until you delete it.`);
+    const { result, rows } = describeBackup(path, backup);
+    output.result({ ...result, deleted: pruned?.deleted }, [...rows, ['deleted', pruned?.deleted]]);
+  },
+});
+
+function parseKeep({ keep, folder }: Readonly<Record<'keep' | 'folder', string | undefined>>): number | undefined {
+  if (keep === undefined) return undefined;
+  if (!/^[1-9]\d{0,5}$/.test(keep))
+    throw createUsageError('Cannot use --keep: it must be a whole number of at least 1');
+  if (folder === undefined)
+    throw createUsageError('Cannot use --keep without --folder', 'name the folder of the backups');
+  return Number(keep);
+}
+
+async function readChartRecipient({ cluster }: StoreTarget): Promise<SealingKey> {
+  type ConfigMap = { readonly data?: Readonly<Record<string, string>> };
+  const configMap =
+    cluster && (await read<ConfigMap>(cluster.kubectl, ['configmap', scheduleName, '-n', cluster.service.namespace]));
+  const pem = configMap?.data?.['backup.crt'];
+  if (pem !== undefined) return parseRecipient(pem);
+  throw createUsageError(
+    'Cannot back up: no backup key is given',
+    'give its certificate with --to; to create one, see docs/how-to/backup-and-restore.md#create-a-backup-key',
+  );
+}
+
+const unusableStores = {
+  empty: [
+    'gone',
+    'it is empty',
+    'initialise the service first; if you expected data, check the prefix, or restore a backup',
+  ],
+  restoring: ['unavailable', 'a restore is unfinished', 'wait for the restore, or run its command again'],
+  unreadable: ['integrity', 'its seal configuration is missing or damaged', 'restore an earlier backup'],
+} as const;
+
+function requireInstallation(contents: StoreContents): StoredInstallation {
+  if (contents.is === 'installation') return contents.installation;
+  const [exit, cause, next] = unusableStores[contents.is];
+  throw new CommandError(exit, `Cannot back up the store: ${cause}`, next);
+}
