@@ -331,6 +331,16 @@ groups:
             resources.limits.memory, or add a replica in durable mode. If usage stays high, report a bug, and include
             the number of identities and the sizes of your one-time secrets
           guide: docs/how-to/runbook.md#a-server-is-slow-or-uses-too-much-memory
+      - alert: LetterlockBackupTooOld
+        expr: time() - max(letterlock_backup_last_success_seconds) > max(letterlock_backup_max_age_seconds > 0)
+        for: 1h
+        labels: { severity: warning }
+        annotations:
+          summary: The last good backup is too old, or no backup has ever been taken
+          description: >-
+            Take a backup with "kubectl letterlock backup". If the chart schedules backups, read the log of the failed
+            Job. If you back up etcd by other means, set backup.maxAge to 0s
+          guide: docs/how-to/runbook.md#the-last-backup-is-too-old
   - name: letterlock-etcd
     rules:
       - alert: EtcdNoLeader

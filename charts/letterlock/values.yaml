@@ -364,6 +364,38 @@ podDisruptionBudget:
   # In durable mode, install PodDisruptionBudgets that allow one unavailable replica at a time, and one more while an
   # upgrade is paused
   enabled: true
+# Scheduled backups of a durable installation, and the monitoring of all backups
+backup:
+  # Whether a CronJob writes backups to a volume
+  enabled: false
+  # The PEM certificate or public key to which backups are encrypted. Set it with `--set-file`, and keep the private key
+  # outside the cluster
+  certificate: ""
+  # When to back up, in cron syntax
+  schedule: 17 2 * * *
+  # The time zone of `schedule`
+  timeZone: Etc/UTC
+  # The number of backups that stay on the volume. Older ones are deleted only after a new one has been verified
+  keep: 7
+  # The age from which the last good backup raises an alert and fails `doctor`, whether or not `enabled` is set. Use
+  # `0s` if you back up etcd by other means
+  maxAge: 36h
+  # The volume for the backups. Uninstalling the chart does not delete it, but deleting the namespace does
+  storage:
+    # The size of the volume. It must hold `keep` backups and one more, and a backup is at most as large as the etcd
+    # database
+    size: 16Gi
+    # The StorageClass of the volume. If empty, the cluster's default is used
+    className: ""
+    # A PersistentVolumeClaim of your own to use instead, such as one on storage outside the cluster
+    existingClaim: ""
+  # Resource requests and limits of the backup pod
+  resources:
+    requests:
+      cpu: 50m
+      memory: 128Mi
+    limits:
+      memory: 512Mi
 # The audit trail. It is always written to the store, and can also be copied to standard output, a file or a log
 # collector
 audit:

@@ -1,8 +1,5 @@
 /** Runs every command of the Kubernetes guides, first on a transient installation and then on a durable one. @module */
-import { statSync } from 'node:fs';
-import { dirname, join } from 'node:path';
 import { readBlocks, readClusterBlocks, type Block } from '../guide/read-blocks.ts';
-import { buildEtcd } from '../run/build-image.ts';
 import { imageVariables, pageSeconds, placeChart, runBlocks } from '../run/pages.ts';
 import type { Step } from '../run/story.ts';
 import { gitopsPage } from './gitops-page.ts';
@@ -96,15 +93,15 @@ export const steps: readonly Step[] = [
   createSectionsStep('the guide pins the cluster and allows a new server image', sectionGroups.trust),
   createSectionsStep('the guide unseals the service after all servers restart', sectionGroups.unseal),
   {
-    title: 'the backup guide takes a snapshot of the bundled etcd',
+    title: 'the backup guide takes and verifies a backup of the bundled etcd',
     seconds: pageSeconds,
     run(world) {
-      const tools = { heading: '', script: `PATH="${dirname(buildEtcd('--with-tools'))}:$PATH"` };
-      const blocks = readClusterBlocks('docs/how-to/backup-and-restore.md').filter(
-        ({ heading }) => heading === 'Take a snapshot',
+      const headings = ['Create a backup key', 'Take a backup', 'Verify a backup'];
+      const blocks = readClusterBlocks('docs/how-to/backup-and-restore.md');
+      runBlocks(
+        world,
+        blocks.filter(({ heading }) => headings.includes(heading)),
       );
-      runBlocks(world, [tools, ...blocks]);
-      if (statSync(join(world.folder, 'snapshot.cms')).size < 20_000) throw new Error('The snapshot is too small');
     },
   },
   createBlocksStep('the monitoring guide reads health and metrics', readBlocks('docs/how-to/monitoring.md')),

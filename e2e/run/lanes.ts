@@ -33,6 +33,7 @@ export const lanes: readonly Lane[] = [
       '04-external',
       '28-etcd',
       '12-nodes',
+      '27-backup',
     ],
   },
   {
@@ -95,6 +96,7 @@ export const storiesOutsideCi: readonly string[] = [
   '24-unsealer',
   '25-admins',
   '26-upgrades',
+  '27-backup',
   '28-etcd',
   '29-expired-ca',
 ];

@@ -146,6 +146,7 @@ Lists the errors in the values that the schema cannot detect, one per line. It i
 */}}
 {{- define "letterlock.valueErrors" -}}
 {{- include "letterlock.lifetimeErrors" . | trim }}
+{{- include "letterlock.backupErrors" . }}
 {{- $certificates := len .Values.init.certificates -}}
 {{- if eq $certificates 0 }}
 init.certificates: need the certificates of at least two admins; run "letterlock quickstart" to create them and a values file

@@ -71,6 +71,11 @@ spec:
         - podSelector:
             matchLabels:
               {{- include "letterlock.selector" (list . "server") | nindent 14 }}
+        {{- if (.Values.backup).enabled }}
+        - podSelector:
+            matchLabels:
+              {{- include "letterlock.selector" (list . "backup") | nindent 14 }}
+        {{- end }}
       ports:
         - {port: 2379, protocol: TCP}
     - from:

@@ -99,6 +99,11 @@ spec:
             - name: LETTERLOCK_KUBERNETES_AGENT_FORMER_IMAGES
               value: {{ join "," $agent.formerImages | quote }}
             {{- end }}
+            {{- $maxAge := (.Values.backup).maxAge | default "36h" }}
+            {{- if ne $maxAge "36h" }}
+            - name: LETTERLOCK_BACKUP_MAX_AGE
+              value: {{ $maxAge | quote }}
+            {{- end }}
             {{- with .Values.extraEnv }}
             {{- toYaml . | nindent 12 }}
             {{- end }}
