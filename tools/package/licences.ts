@@ -33,7 +33,9 @@ function formatNotice(root: string, { name, version, licence, path }: BundledPac
     .map((entry) => entry.name)
     .toSorted()
     .map((file) => readFileSync(join(folder, file), 'utf8'));
-  const notices = texts.length > 0 ? texts : findLicenceInReadme(folder);
+  const notices = texts.length > 0 ? texts : [...findLicenceInReadme(folder)];
+  // Some packages of the AWS SDK only declare their licence. Letterlock's own licence file has the same standard text.
+  if (notices.length === 0 && licence === 'Apache-2.0') notices.push(readFileSync(join(root, 'LICENSE'), 'utf8'));
   return `=== ${name} ${version}: ${licence ?? 'no licence declared'}\n${notices.map((text) => `\n${text.trim()}\n`).join('')}`;
 }
 

@@ -72,6 +72,19 @@ describe('verifyServerProcess() with a pinned cluster', () => {
     expect(attested.get(boot)).toMatchObject({ checked: { isImagePinned: true } });
   });
 
+  test('skips the log only for a process that has proved that it holds the instance key', async () => {
+    const kubectl = fakeKubectl({ ...healthy, logs: { 'letterlock-server-0': '' } });
+    const verify = (isVouched: boolean): Promise<boolean> =>
+      verifyServerProcess(
+        context,
+        buildEvidence(healthy, { cluster: { pin, kubectl, isVouched } }),
+        presented,
+        undefined,
+      );
+    await expect(verify(true)).resolves.toBe(true);
+    await expect(verify(false)).rejects.toThrow('its log');
+  });
+
   test('accepts a valid token without kubectl, and reports the skipped checks', async () => {
     await expect(verifyServerProcess(context, buildEvidence(undefined), presented, undefined)).resolves.toBe(true);
     expect(notes).toEqual([expect.stringContaining('image and log were not checked')]);

@@ -12,7 +12,7 @@ import type { Context } from '../program/context.ts';
 import { certify, startDurableService, type DurableService } from '../testing/durable-service.ts';
 import { runCli, splitCommandLine, startCli } from '../testing/run-cli.ts';
 import { cardInstallMilliseconds, createSoftCards } from '../testing/soft-cards.ts';
-import { chooseVerification } from '../unsealer/choose-verification.ts';
+import { chooseVerification, type VerificationFlags } from '../unsealer/choose-verification.ts';
 import { openStateFile, type StateStore } from '../unsealer/state-store.ts';
 import { serveStatus, UnsealerStatus } from '../unsealer/status-endpoint.ts';
 import { Unsealer, type PollReport } from '../unsealer/unsealer.ts';
@@ -23,6 +23,9 @@ const identity = createIdentity({ isSingleKey: true });
 let service: DurableService;
 let file: StateStore;
 let unsealer: Unsealer;
+/** For each attestation since the unsealer started, whether it skipped the checks that only a sealed server needs. */
+let attested: boolean[];
+let onAttest: (() => Promise<unknown>) | undefined;
 let broken: 'read' | 'update' | undefined;
 
 /** Replaces the unsealer with one that has nothing in memory. */
@@ -31,6 +34,8 @@ function restartUnsealer(fingerprint?: string): void {
   const { address, replicaIdentity } = service;
   const context = { now: () => Math.floor(Date.now() / 1000), signal: new AbortController().signal };
   const fail = (): Promise<never> => Promise.reject(new Error('The disk is broken'));
+  const verify = chooseVerification(context as Context, { trustBoot: [replicaIdentity] } as VerificationFlags);
+  attested = [];
   unsealer = new Unsealer({
     ...context,
     identity,
@@ -43,10 +48,11 @@ function restartUnsealer(fingerprint?: string): void {
     finder: {
       find: async () => [{ shown: address, address: { origin: address, addresses: [new URL(address).host] } }],
     },
-    verify: chooseVerification(
-      context as Context,
-      { trustBoot: [replicaIdentity] } as Parameters<typeof chooseVerification>[1],
-    ),
+    verify: async (boot, isUnsealed) => {
+      attested.push(isUnsealed);
+      await onAttest?.();
+      return verify(boot, isUnsealed);
+    },
     onUnsealed: () => undefined,
   });
 }
@@ -77,6 +83,27 @@ const readCheckpoint = () =>
   service.asAdmin(async (client) => (await client.unsealStatus()).verifiedCheckpoint?.n ?? 0);
 const authorise = (certificate: string, gen: number) =>
   service.asAdmin((client) => client.operate('unsealer.add', { certificate, gen }));
+
+/** Proposes new shares for the same admin and unsealer. */
+async function proposeChange(gen: number, more: object = {}): Promise<void> {
+  const holders = {
+    k: 1,
+    admins: [service.admin.id],
+    certificates: [],
+    unsealers: [identity.id],
+    accept_single_holder: true,
+  };
+  await service.asAdmin((client) => client.operate('quorum.change', { gen, ...holders, ...more }));
+}
+
+/** Checks the admin's new share, and waits until all keys of that generation are in use. */
+async function completeChange(gen: number): Promise<void> {
+  await service.asAdmin(async (client) => client.checkNextShare({ change: (await client.quorumStatus()).change!.id }));
+  await waitUntil(async () => {
+    const status = await service.asAdmin((client) => client.quorumStatus()).catch(() => undefined);
+    return status?.gen === gen && status.rotating === undefined;
+  });
+}
 
 /** Unseals in the next second, because the unsealer compares whole seconds. */
 async function unsealAsAdminLater(): Promise<void> {
@@ -130,9 +157,19 @@ describe('an unsealer', () => {
     expect(await poll()).toMatchObject({ says: expect.stringContaining(service.fingerprint), server: 'sealed' });
   });
 
+  test('sends nothing if a hold is written into its state while it attests the server', async () => {
+    const before = await file.read();
+    restartUnsealer();
+    onAttest = () => file.update((state) => ({ ...state, hold: { why: 'sealed', at: 1 } }));
+    expect(await poll()).toMatchObject({ state: 'holding', server: 'sealed' });
+    onAttest = undefined;
+    await file.update(() => before);
+  });
+
   test('unseals a restarted server after it has restarted itself', async () => {
     restartUnsealer();
     expect(await poll()).toMatchObject({ state: 'ready', server: 'unsealed' });
+    expect(attested).toEqual([false, true]);
   });
 
   test('confirms a seal only once the hold is stored, and holds on a store from before the seal', async () => {
@@ -154,6 +191,11 @@ describe('an unsealer', () => {
       says: expect.stringContaining('an admin sealed'),
       server: 'sealed',
     });
+    await service.restart({ key: generateSigningKey() });
+    await unsealAsAdminLater();
+    // An unsealed server that fails attestation proves nothing.
+    expect(await poll()).toMatchObject({ state: 'holding', server: 'unsealed' });
+    await service.restart();
     await unsealAsAdminLater();
     expect(await poll()).toMatchObject({ state: 'ready' });
   });
@@ -179,21 +221,20 @@ describe('an unsealer', () => {
   });
 
   test('unseals with its new share although it saw a change of the admins only while the change was pending', async () => {
-    const change = {
-      gen: 1,
-      k: 1,
-      admins: [service.admin.id],
-      certificates: [],
-      unsealers: [identity.id],
-      accept_single_holder: true,
-    };
-    await service.asAdmin((client) => client.operate('quorum.change', change));
+    await proposeChange(1);
     await poll();
     expect(await file.read()).toMatchObject({ share: { generation: 1 }, nextShare: { generation: 2 } });
-    await service.asAdmin(async (client) =>
-      client.checkNextShare({ change: (await client.quorumStatus()).change!.id }),
-    );
-    await waitUntil(() => service.asAdmin(async (client) => (await client.unsealStatus()).gen === 2));
+    await completeChange(2);
+    await service.restart();
+    expect(await poll()).toMatchObject({ state: 'ready', server: 'unsealed' });
+  });
+
+  test('refuses a rotated instance key, and resumes when it is given the new fingerprint', async () => {
+    await proposeChange(2, { rotate_instance_key: true });
+    await completeChange(3);
+    expect(await poll()).toMatchObject({ state: 'blocked', says: expect.stringContaining('unsealer.fingerprint') });
+    restartUnsealer(service.fingerprint);
+    await poll();
     await service.restart();
     expect(await poll()).toMatchObject({ state: 'ready', server: 'unsealed' });
   });
@@ -215,7 +256,7 @@ describe('letterlock unsealer run', () => {
       expect(await runCli(['unsealer', 'init', '--name', 'west', '--token', uri], options)).toMatchObject({
         status: 0,
       });
-      await authorise(readAdminCertificates([home.path('west.crt')])[0]!.der, 2);
+      await authorise(readAdminCertificates([home.path('west.crt')])[0]!.der, 3);
       const child = startCli(
         splitCommandLine(`unsealer run --key ${uri} --state west.json --trust-boot ${replicaIdentity}`),
         options,

@@ -55,9 +55,8 @@ export async function startDurableService() {
     using client = new LetterlockClient({ address, identity: admin, trust: { onFirstContact: () => false } });
     await client.initialise({ boot: server.bootFingerprint, admins: [encodeBase64url(certificate)], k: 1 });
   }
-  const fingerprint = server.fingerprint!;
   const asAdmin = async <T>(work: (client: LetterlockClient) => Promise<T>): Promise<T> => {
-    using client = new LetterlockClient({ address, identity: admin, trust: { pinned: fingerprint } });
+    using client = new LetterlockClient({ address, identity: admin, trust: { pinned: server.fingerprint! } });
     return await work(client);
   };
   await asAdmin((client) => client.checkShare());
@@ -65,7 +64,9 @@ export async function startDurableService() {
   return {
     address,
     admin,
-    fingerprint,
+    get fingerprint() {
+      return server.fingerprint!;
+    },
     home,
     /** The fingerprint of the server's static identity. */
     replicaIdentity: replicaKey.thumbprint,

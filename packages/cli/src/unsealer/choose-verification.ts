@@ -34,15 +34,15 @@ export const verificationOptions = {
   '--trust-boot <fingerprint...>':
     'outside Kubernetes: unseal servers that have one of these static identities (long-lived replica keys)',
 } as const satisfies OptionSpecs;
-type Flags = OptionValues<typeof verificationOptions>;
+export type VerificationFlags = OptionValues<typeof verificationOptions>;
 
 /**
  * Checks the options, and returns the function that verifies a server. The cluster is not contacted yet.
  * @throws A usage error if the options are invalid, or do not say which servers to trust.
  */
-export function chooseVerification(context: Context, flags: Flags): UnsealerOptions['verify'] {
-  const { trustBoot = [] } = flags;
-  const isInCluster = flags.image !== undefined || flags.releaseKey !== undefined;
+export function chooseVerification(context: Context, flags: VerificationFlags): UnsealerOptions['verify'] {
+  const { trustBoot = [], image = [], releaseKey = [] } = flags;
+  const isInCluster = image.length + releaseKey.length > 0;
   if (isInCluster === trustBoot.length > 0) {
     throw createUsageError(
       `Cannot start the unsealer: ${isInCluster ? '--trust-boot cannot be combined with --image or --release-key' : 'nothing says which servers to trust'}`,
@@ -62,7 +62,8 @@ export function chooseVerification(context: Context, flags: Flags): UnsealerOpti
 }
 
 /** Returns a function that pins the cluster's token issuer the first time that the cluster responds. */
-function prepareCluster({ environment, signal, now }: Context, flags: Flags): () => Promise<PinnedCluster> {
+function prepareCluster(context: Context, flags: VerificationFlags): () => Promise<PinnedCluster> {
+  const { environment, signal } = context;
   const { image: images = [], serviceNamespace: namespace = defaultNamespace, serviceAccount = serverName } = flags;
   if (!images.every((image) => isImageDigest(image)))
     throw createUsageError('Cannot use --image: a digest is "sha256:" followed by 64 hexadecimal digits');
@@ -86,7 +87,16 @@ function prepareCluster({ environment, signal, now }: Context, flags: Flags): ()
     if (pinned !== undefined) return pinned;
     const { issuer, jwks } = await reader.readIssuer();
     const keys = readClusterKeys(jwks).map(({ jwk }) => jwk);
-    const pin = { issuer, keys, namespace, serviceAccount, images, ...releases, isReachable: true, pinnedAt: now() };
+    const pin = {
+      issuer,
+      keys,
+      namespace,
+      serviceAccount,
+      images,
+      ...releases,
+      isReachable: true,
+      pinnedAt: context.now(),
+    };
     return (pinned = { pin, kubectl: reader });
   };
 }

@@ -39,9 +39,8 @@ export type UnsealerState = ReturnType<typeof unsealerState>;
 /** Parses a stored state, and retains the fields of newer releases. Returns undefined if the text is damaged. */
 export function parseState(text: string): UnsealerState | undefined {
   try {
-    const value = JSON.parse(text) as JcsValue;
-    unsealerState(value, '');
-    return value as UnsealerState;
+    const value = JSON.parse(text) as Readonly<Record<string, JcsValue>>;
+    return { ...value, ...unsealerState(value, '') };
   } catch {
     return undefined;
   }

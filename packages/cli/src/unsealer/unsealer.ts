@@ -56,7 +56,7 @@ interface Polled {
   readonly at: number;
 }
 
-/** The outcome of attesting an unsealed server. */
+/** The outcome of attesting a server. */
 interface Attested {
   readonly failure?: unknown;
   readonly validUntil: number;
@@ -64,8 +64,8 @@ interface Attested {
 
 const pollTimeoutMilliseconds = 5000;
 const unsealTimeoutMilliseconds = 60_000;
-/** How long the outcome of attesting an unsealed server is reused. A sealed server is attested at every attempt. */
-const attestedSeconds = { passed: 300, failed: 5 } as const;
+/** How long the outcome of an attestation is reused. A success is never reused for a sealed server. */
+const attestedSeconds = { passed: 300, failed: 3 } as const;
 
 export class Unsealer implements Disposable {
   readonly #options: UnsealerOptions;
@@ -75,6 +75,8 @@ export class Unsealer implements Disposable {
   /** The holds that servers reported in the previous poll. A repeated report must not advance the hold's time. */
   #reported: ReadonlySet<string> = new Set();
   #attested: ReadonlyMap<string, Attested> = new Map();
+  /** The sealed servers that failed attestation, by boot fingerprint. They are not attested again at every poll. */
+  readonly #refused = new Map<string, Attested>();
   /** The hashes of the latest encrypted shares, so that a smart card decrypts each share only once. */
   readonly #pins = new Map<'current' | 'next', { readonly share: string; readonly pin: SharePin }>();
   #lastRead: UnsealerState = {};
@@ -255,9 +257,14 @@ export class Unsealer implements Disposable {
     if (isStoreOlder(status, Math.min(seen, this.#lastRead.checkpoint ?? 0)))
       throw new CommandError('integrity', `Cannot trust the store of ${connection.shown}: it was rolled back`);
     const pin = choosePin(this.#lastRead, status);
+    for (const [boot, { validUntil }] of this.#refused) if (now() >= validUntil) this.#refused.delete(boot);
+    if (this.#refused.has(status.boot)) throw this.#refused.get(status.boot)!.failure;
     const approve = async (boot: Boot): Promise<boolean> => {
       if (boot.boot !== status.boot) return false;
-      await verify(boot, false);
+      await verify(boot, false).catch((failure: unknown) => {
+        this.#refused.set(boot.boot, { failure, validUntil: now() + attestedSeconds.failed });
+        throw failure;
+      });
       // This write proves that a hold could be stored, and reveals a hold that "letterlock seal" has just recorded.
       this.#lastRead = await store.update((state) => ({ ...state, attemptedAt: now() }));
       return this.#lastRead.hold === undefined;

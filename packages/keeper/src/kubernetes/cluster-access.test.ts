@@ -6,7 +6,7 @@ import { startForwardProxy } from '@letterlock/client/testing/forward-proxy';
 import { startGateway } from '@letterlock/client/testing/gateway';
 import type { ReadApi } from '../read-api.ts';
 import { startHttpsApiServer, type HttpsApiServer } from '../testing/https-api-server.ts';
-import { findClusterAccess, openClusterApi, type ClusterChoice } from './cluster-access.ts';
+import { findClusterAccess, openClusterApi, openClusterWriter, type ClusterChoice } from './cluster-access.ts';
 import type { Environment, ReadOptions } from './access-options.ts';
 
 const path = '/api/v1/namespaces/shop/pods/orders-1';
@@ -233,4 +233,17 @@ test('findClusterAccess() prefers a named cluster, then the pod, then the kubeco
   expect(sourceOf({}, podEnvironment())).toBe('pod');
   expect(sourceOf({ context: 'test' }, podEnvironment())).toBe('kubeconfig');
   expect(sourceOf({}, { ...podEnvironment(), KUBECONFIG: kubeconfig })).toBe('kubeconfig');
+});
+
+describe('replacing an object', () => {
+  test('reports success and a conflict, and throws with the given advice if it is denied', async () => {
+    const replace = openClusterWriter(findClusterAccess({}, podEnvironment(), folder)!, { podAdvice: 'grant it' });
+    for (const status of [200, 409, 403]) {
+      api.handlers.set(`/${status}`, (response) =>
+        response.writeHead(response.req.method === 'PUT' ? status : 405).end(),
+      );
+    }
+    expect([await replace('/200', {}), await replace('/409', {})]).toEqual([true, false]);
+    await expect(replace('/403', {})).rejects.toMatchObject({ kind: 'denied', next: 'grant it' });
+  });
 });
