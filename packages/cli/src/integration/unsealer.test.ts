@@ -182,6 +182,11 @@ describe('an unsealer', () => {
     await poll();
     expect(await listUnsealers()).toMatchObject([{ holds: true }]);
     expect(await listAlerts()).toEqual(['LetterlockUnsealerHolding']);
+    // The same report must not advance the hold's time, even after the unsealer has restarted.
+    const { hold } = await file.update((state) => ({ ...state, hold: { ...state.hold!, at: state.hold!.at - 1 } }));
+    restartUnsealer();
+    await poll();
+    expect(await file.read()).toMatchObject({ hold: { at: hold!.at } });
     // Forget the checkpoint, so that only the hold can stop the unsealer.
     await file.update((state) => ({ ...state, checkpoint: 0 }));
     await service.restart({ copy });
@@ -271,6 +276,10 @@ describe('letterlock unsealer run', () => {
           status: 0,
           stdout: expect.stringMatching(/east has NOT confirmed[^]*west holds/),
           stderr: expect.stringContaining('letterlock unsealer hold'),
+        });
+        expect(await runCli(['seal', '--key', 'anna.key'], options)).toMatchObject({
+          status: 6,
+          stderr: expect.stringContaining('An unsealer may not learn of this seal'),
         });
       } finally {
         child.kill('SIGTERM');

@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import { addHold, applySightings, type Sighting } from './holds.ts';
+import { addHold, applySightings, chooseHoldTime, type Sighting } from './holds.ts';
 import type { UnsealerState } from './unsealer-state.ts';
 
 const now = 2000;
@@ -111,6 +111,12 @@ describe('a hold', () => {
     },
   ] as const)('is no easier to lift after $name is added', ({ added, expected }) => {
     expect(addHold(sealedHold, added).hold).toEqual(expected);
+  });
+});
+
+describe('chooseHoldTime()', () => {
+  test("follows a server's clock only forwards, and by at most a minute", () => {
+    expect([0, 1030, 99_999].map((server) => chooseHoldTime(1000, server))).toEqual([1000, 1030, 1060]);
   });
 });
 

@@ -16,6 +16,10 @@ export interface Sighting {
   readonly isVerified: boolean;
 }
 
+/** Limits the size of the state while servers keep restarting during a hold. */
+const maxReports = 32;
+const maxServerLeadSeconds = 60;
+
 /** Records a seal or a rollback. The result is never easier to lift than the existing hold or the new one. */
 export function addHold(state: UnsealerState, added: Hold): UnsealerState {
   const holds = state.hold === undefined ? [added] : [state.hold, added];
@@ -23,7 +27,17 @@ export function addHold(state: UnsealerState, added: Hold): UnsealerState {
   const at = Math.max(...holds.map((each) => each.at));
   const epochs = holds.flatMap(({ epoch }) => epoch ?? []);
   const hasEpoch = why === 'sealed' && epochs.length === holds.length;
-  return { ...state, hold: { why, at, ...(hasEpoch ? { epoch: Math.max(...epochs) } : {}) } };
+  const reports = [...new Set(holds.flatMap((each) => each.reports ?? []))].slice(-maxReports);
+  const details = { ...(hasEpoch ? { epoch: Math.max(...epochs) } : {}), ...(reports.length > 0 ? { reports } : {}) };
+  return { ...state, hold: { why, at, ...details } };
+}
+
+/**
+ * Returns the time for a new hold. The server's time counts if it is later, because the time of the admins' unseal comes
+ * from a server's clock. It is capped, because it is not authenticated, and a hold in the future could not be lifted.
+ */
+export function chooseHoldTime(ownSeconds: number, serverSeconds: number): number {
+  return Math.min(Math.max(ownSeconds, serverSeconds), ownSeconds + maxServerLeadSeconds);
 }
 
 /**

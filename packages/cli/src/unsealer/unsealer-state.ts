@@ -3,7 +3,18 @@
  * lost its state unseals nothing until it has seen a verified, unsealed server again.
  * @module
  */
-import { hash, identifier, integer, oneOf, openObject, optional, seconds, type JcsValue } from '@letterlock/protocol';
+import {
+  array,
+  hash,
+  identifier,
+  integer,
+  oneOf,
+  openObject,
+  optional,
+  seconds,
+  text,
+  type JcsValue,
+} from '@letterlock/protocol';
 
 const sharePin = openObject({ instance: identifier, generation: integer(1), commitment: hash });
 
@@ -13,6 +24,8 @@ const hold = openObject({
   epoch: optional(integer()),
   /** When the unsealer learned of the seal or the rollback. */
   at: seconds,
+  /** The servers' reports that the hold already covers, each with the server's boot fingerprint. */
+  reports: optional(array(text(128), Infinity)),
 });
 /** The record that stops an unsealer until admins have unsealed the service. */
 export type Hold = ReturnType<typeof hold>;
@@ -37,9 +50,9 @@ const unsealerState = openObject({
 export type UnsealerState = ReturnType<typeof unsealerState>;
 
 /** Parses a stored state, and retains the fields of newer releases. Returns undefined if the text is damaged. */
-export function parseState(text: string): UnsealerState | undefined {
+export function parseState(content: string): UnsealerState | undefined {
   try {
-    const value = JSON.parse(text) as Readonly<Record<string, JcsValue>>;
+    const value = JSON.parse(content) as Readonly<Record<string, JcsValue>>;
     return { ...value, ...unsealerState(value, '') };
   } catch {
     return undefined;

@@ -19,7 +19,7 @@ import { formatErrorSentence } from '../errors/after-success.ts';
 import { CommandError } from '../errors/exit-status.ts';
 import type { Context } from '../program/context.ts';
 import type { ServerFinder } from './find-servers.ts';
-import { addHold, applySightings, type Sighting } from './holds.ts';
+import { addHold, applySightings, chooseHoldTime, type Sighting } from './holds.ts';
 import { ServerConnections, type ServerConnection } from './server-connections.ts';
 import { choosePin, computePin, pinNextShare, pinShare, type OfferedShare } from './share-pins.ts';
 import type { StateStore } from './state-store.ts';
@@ -52,7 +52,7 @@ interface Polled {
   readonly connection: ServerConnection;
   readonly status: UnsealStatus;
   readonly isUnsealed: boolean;
-  /** The later of this machine's time and the server's time. */
+  /** The time to record in a hold. */
   readonly at: number;
 }
 
@@ -72,8 +72,6 @@ export class Unsealer implements Disposable {
   readonly #connections: ServerConnections;
   /** The holds that could not be stored yet. No server is contacted while this list has entries. */
   #unsaved: readonly Hold[] = [];
-  /** The holds that servers reported in the previous poll. A repeated report must not advance the hold's time. */
-  #reported: ReadonlySet<string> = new Set();
   #attested: ReadonlyMap<string, Attested> = new Map();
   /** The sealed servers that failed attestation, by boot fingerprint. They are not attested again at every poll. */
   readonly #refused = new Map<string, Attested>();
@@ -178,24 +176,21 @@ export class Unsealer implements Disposable {
     const { client } = connection;
     const options = { signal: this.#options.signal, timeoutMilliseconds: pollTimeoutMilliseconds };
     // Nothing may fail after the status has arrived, because the hold in the status would then be lost.
-    const at = Math.max(this.#options.now(), await client.serverSeconds(options));
+    const at = chooseHoldTime(this.#options.now(), await client.serverSeconds(options));
     const status = await client.unsealStatus(options);
     return { connection, status, at, isUnsealed: status.isVouched && status.hold === undefined };
   }
 
   /** Queues the holds that servers report. A hold needs no attestation, because it can only stop the unsealer. */
   #noteHolds(polled: readonly Polled[]): void {
-    const before = this.#reported;
-    const reported = new Set<string>();
     for (const { status, at } of polled) {
       if (status.hold === undefined) continue;
       const { why, epoch } = status.hold;
-      const key = `${status.boot} ${why} ${epoch}`;
-      reported.add(key);
-      if (before.has(key) && this.#lastRead.hold !== undefined) continue;
-      this.#unsaved = [...this.#unsaved, { why, at, ...(epoch === undefined ? {} : { epoch }) }];
+      const report = `${status.boot} ${why} ${epoch ?? 'none'}`;
+      // A repeated report must not advance the hold's time past an unseal by the admins.
+      if (this.#lastRead.hold?.reports?.includes(report) === true) continue;
+      this.#unsaved = [...this.#unsaved, { why, at, reports: [report], ...(epoch === undefined ? {} : { epoch }) }];
     }
-    this.#reported = reported;
   }
 
   async #saveHolds(): Promise<void> {
@@ -294,7 +289,7 @@ function explainFailure(error: unknown): unknown {
     return new CommandError(
       'denied',
       'Cannot read the unseal status: the service does not accept this key as an unsealer',
-      'a quorum of admins must authorise its certificate with "letterlock quorum add-unsealer"',
+      'a quorum of admins must authorise its certificate with "letterlock quorum add-unsealer CERTIFICATE"',
     );
   }
   if (!(error instanceof TrustError) || error.code !== 'fingerprint_mismatch') return error;

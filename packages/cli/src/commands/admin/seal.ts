@@ -1,4 +1,6 @@
 /** `letterlock seal`: makes every replica erase its keys from memory, and stops the unsealers. @module */
+import { ConnectionError } from '@letterlock/client';
+import { isProblemError } from '@letterlock/protocol';
 import { connectAsAdmin, type ConnectedAdmin } from '../../connection/admin-route.ts';
 import { formatErrorSentence } from '../../errors/after-success.ts';
 import { CommandError } from '../../errors/exit-status.ts';
@@ -7,6 +9,8 @@ import { clusterOptions, type ClusterChoice } from '../../kubernetes/kubectl.ts'
 import { defineCommand } from '../../program/command.ts';
 import type { Context } from '../../program/context.ts';
 import { recordHold, waitForHolds } from '../../unsealer/confirm-hold.ts';
+
+const advice = 'stop it, or run "letterlock unsealer hold" with its --state';
 
 /** The `seal` command. It does not ask for confirmation, because admins seal the service in an emergency. */
 export const sealCommand = defineCommand({
@@ -21,7 +25,12 @@ export const sealCommand = defineCommand({
   examples: { 'letterlock seal --key alice.key': 'seal the service as the admin alice' },
   async run(context, { options }) {
     using connected = await connectAsAdmin(context, options);
-    const { epoch } = await context.progress('Sealing', connected.client.seal({ signal: context.signal }));
+    const { epoch } = await context
+      .progress('Sealing', connected.client.seal({ signal: context.signal }))
+      .catch(async (error: unknown) => {
+        if (mayBeSealed(error)) await holdWithoutSeal(context, connected, options);
+        throw error;
+      });
     const unsealers = await context.progress(
       'Sealed; waiting for the unsealers',
       waitForHolds(connected.client, {
@@ -37,7 +46,6 @@ export const sealCommand = defineCommand({
       ],
       ['next', `a quorum of admins must run: ${suggest('unseal')}`],
     ]);
-    const advice = 'stop it, or run "letterlock unsealer hold" with its --state';
     if (unsealers === undefined)
       context.output.warn(`Could not ask the sealed server whether it has unsealers. If you run one, ${advice}.`);
     for (const { id, name = id } of unsealers?.filter(({ holds }) => !holds) ?? []) {
@@ -48,12 +56,28 @@ export const sealCommand = defineCommand({
   },
 });
 
+/** Checks whether the servers may be sealed although the request failed, possibly without a record in the store. */
+function mayBeSealed(error: unknown): boolean {
+  if (isProblemError(error)) return ['unavailable', 'internal', 'sealed'].includes(error.code);
+  return error instanceof ConnectionError && error.outcome === 'unknown';
+}
+
+/** Stops the chart's unsealer after a failed seal, because the servers may be unable to report the seal to it. */
+async function holdWithoutSeal(context: Context, connected: ConnectedAdmin, options: ClusterChoice): Promise<void> {
+  const isRecorded = (await recordInCluster(context, connected, options, undefined)) !== undefined;
+  context.output.warn(
+    isRecorded
+      ? `The chart's unsealer now holds until admins have unsealed. If you run another unsealer, ${advice}.`
+      : `An unsealer may not learn of this seal. If you run one, ${advice}.`,
+  );
+}
+
 /** Writes the hold into the ConfigMap of the chart's unsealer if kubectl is in use, and returns that unsealer's id. */
 async function recordInCluster(
   context: Context,
   { fingerprint, route }: ConnectedAdmin,
   options: ClusterChoice,
-  epoch: number,
+  epoch: number | undefined,
 ): Promise<string | undefined> {
   try {
     const pin = context.knownServers.installation(fingerprint).cluster;
@@ -61,7 +85,11 @@ async function recordInCluster(
     if (!isChosen && pin?.isReachable !== true) return undefined;
     const { openChartState } = await import('../../unsealer/choose-state.ts');
     const store = await openChartState(isChosen ? options : pin!);
-    return await recordHold(store, fingerprint, { why: 'sealed', epoch, at: context.now() });
+    return await recordHold(store, fingerprint, {
+      why: 'sealed',
+      at: context.now(),
+      ...(epoch === undefined ? {} : { epoch }),
+    });
   } catch (error) {
     const hasNoChartUnsealer = error instanceof CommandError && error.exit === 'gone';
     if (!hasNoChartUnsealer)

@@ -15,7 +15,7 @@ import { serveStatus, UnsealerStatus } from '../../unsealer/status-endpoint.ts';
 export const unsealerRunCommand = defineCommand({
   description:
     'An unsealer unseals servers that restart, so that no admin has to. A quorum of admins must authorise its key ' +
-    'with "letterlock quorum add-unsealer". That key plus a backup of the store is as powerful as a quorum of ' +
+    'with "letterlock quorum add-unsealer CERTIFICATE". That key plus a backup of the store is as powerful as a quorum of ' +
     'admins.\n\n' +
     'The unsealer polls every server once a second, and verifies a server as "letterlock unseal" does before it ' +
     'sends its share. After "letterlock seal" or a rollback of the store, it unseals nothing until admins have ' +
