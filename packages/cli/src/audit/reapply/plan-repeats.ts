@@ -106,5 +106,5 @@ function planQuorumChange(
     `--threshold ${wanted.k}`,
     ...(wanted.rotate_instance_key === true ? ['--rotate-instance-key'] : []),
   ];
-  return [{ ...change, command: `letterlock quorum change ${options.join(' ')}` }];
+  return [{ ...change, command: ['letterlock quorum change', ...options].join(' ') }];
 }

@@ -61,7 +61,6 @@ const quorumArguments = openObject({
   unsealers: array(hash, limits.unsealers),
 });
 const [admin, quorum] = ['an admin', 'a quorum of admins'];
-const signed = '--file repeat.signed';
 
 /** Builds a `Describe` for the records whose object matches a pattern. */
 function matching(pattern: RegExp, describe: (...parts: readonly string[]) => Description): Describe {
@@ -85,7 +84,7 @@ const describeReleaseKey = (command: string, verb: string): Describe =>
     subject: `release-key/${id}`,
     text: `The release key ${id} was ${verb}`,
     by: quorum,
-    command: `letterlock quorum release-key ${command} ${id} ${signed}`,
+    command: `letterlock quorum release-key ${command} ${id} --file repeat.signed`,
   }));
 
 const describeGrant: Describe = ({ act, obj }, args) => {
@@ -138,7 +137,10 @@ const describers: Readonly<Record<string, Describe>> = {
       subject: `secret/${path}`,
       text: `Version ${ver} of ${path} was written`,
       by: 'a writer who has the value',
-      command: `letterlock secret write ${binding === undefined ? `${path} --ver ${ver} --to READER` : `${secret} --binding ${binding} --from-env-file FILE`}`,
+      command:
+        binding === undefined
+          ? `letterlock secret write ${path} --ver ${ver} --to READER`
+          : `letterlock secret write ${secret} --binding ${binding} --from-env-file FILE`,
     };
   }),
   // The removal of a single unused key has the object `bk/<namespace>/<binding>#<n>`, and does not match.
@@ -166,13 +168,13 @@ const describers: Readonly<Record<string, Describe>> = {
     subject: 'images',
     text: 'The list of allowed server images was replaced',
     by: quorum,
-    command: `letterlock quorum images ${readArguments(operations['images.set'], args)?.images.join(' ') ?? 'DIGEST'} ${signed}`,
+    command: `letterlock quorum images ${readArguments(operations['images.set'], args)?.images.join(' ') ?? 'DIGEST'} --file repeat.signed`,
   }),
   'peer_unseal.set': (_record, args) => ({
     subject: 'peer-unseal',
     text: 'The mode of peer unseal was set',
     by: quorum,
-    command: `letterlock quorum peer-unseal ${readArguments(operations['peer_unseal.set'], args)?.mode ?? 'MODE'} ${signed}`,
+    command: `letterlock quorum peer-unseal ${readArguments(operations['peer_unseal.set'], args)?.mode ?? 'MODE'} --file repeat.signed`,
   }),
   'release_key.approve': describeReleaseKey('approve', 'approved'),
   'release_key.withdraw': describeReleaseKey('withdraw', 'withdrawn'),
@@ -180,14 +182,14 @@ const describers: Readonly<Record<string, Describe>> = {
     subject: 'min-release',
     text: 'The lowest accepted release was raised',
     by: quorum,
-    command: `letterlock quorum min-release ${readArguments(openObject({ n: integer() }), args)?.n ?? 'NUMBER'} ${signed}`,
+    command: `letterlock quorum min-release ${readArguments(openObject({ n: integer() }), args)?.n ?? 'NUMBER'} --file repeat.signed`,
   }),
-  'unsealer.add': ({ req }) => ({
-    subject: `unsealer/${req}`,
-    text: 'An unsealer was added',
+  'unsealer.add': matching(/^unsealer\/([\w-]{43})$/, (id) => ({
+    subject: `unsealer/${id}`,
+    text: `The unsealer ${id} was added`,
     by: quorum,
     command: 'letterlock quorum add-unsealer CERTIFICATE',
-  }),
+  })),
   'quorum.cancel': ({ req }) => ({
     subject: `cancel/${req}`,
     text: 'The change of the admins that was pending was cancelled',
@@ -253,9 +255,10 @@ export function listUndoneChanges(
 
 /** Returns the command that gives a grant, or that deletes it if `grant` is undefined. */
 export function formatGrantCommand(who: string, path: string, grant: Grant | undefined): string {
-  const place = `--who ${quoteForShell(who)} --path ${path}`;
-  if (grant === undefined) return `letterlock grant delete ${place}`;
-  return `letterlock grant put ${place} --verbs ${grant.verbs.join(',')}${grant.until === undefined ? '' : ' --for DURATION'}`;
+  const grantee = quoteForShell(who);
+  if (grant === undefined) return `letterlock grant delete --who ${grantee} --path ${path}`;
+  const command = `letterlock grant put --who ${grantee} --path ${path} --verbs ${grant.verbs.join(',')}`;
+  return grant.until === undefined ? command : `${command} --for DURATION`;
 }
 
 function readArguments<T>(reader: Reader<T>, args: JcsValue | undefined): T | undefined {
