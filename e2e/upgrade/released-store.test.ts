@@ -1,139 +1,133 @@
 /**
- * Checks that this release can read everything that the first release stored. `format-1` holds an etcd snapshot and the
- * private keys of its identities. Commit 82299df created them for this test, and they protect nothing else. Add a
- * sibling folder for each new format of stored records.
+ * Checks that a store of each release opens, changes its admins, and is backed up and restored whole. Each `format-*`
+ * folder holds an etcd snapshot and the private keys of its identities. The commit in the table below created them for
+ * this test, and they protect nothing else. Add a folder with the same contents for each release.
  * @module
  */
-import { mkdtempDisposableSync, readFileSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { gunzipSync } from 'node:zlib';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
-import { createIdentity, LetterlockClient, parseKeyFile, type Identity } from '@letterlock/client';
-import { liveBinding, buildLivePod, reviewedPod } from '@letterlock/core/testing';
-import { generateOpeningKey, generateSigningKey, getSealingKey } from '@letterlock/crypto';
-import { loadConfig } from '@letterlock/server/config';
-import { startServer, type RunningServer } from '@letterlock/server/main';
-import { buildMilliseconds, EtcdServer, freePort } from '@letterlock/server/testing';
-import {
-  createEtcdSettings,
-  createFakeWorkloads,
-  TestAgent,
-  type EtcdSettings,
-} from '@letterlock/server/testing/workloads';
+import { createIdentity, type Identity } from '@letterlock/client';
+import { backupPaths, iterateEntries, type Store } from '@letterlock/core';
+import { backUpAndRestore } from '@letterlock/core/testing';
+import { createSelfSignedCertificate } from '@letterlock/crypto';
+import { encodeBase64url } from '@letterlock/protocol';
+import { buildMilliseconds } from '@letterlock/server/testing';
+import { ReleasedStore } from './released-store.ts';
 
-interface Facts {
-  /** The Unix time of the snapshot, in seconds. */
-  readonly writtenAt: number;
-  readonly trustDomain: string;
-  readonly fingerprint: string;
-  readonly claimId: string;
-  readonly wraps: Readonly<Record<string, string>>;
-  /** The id of an identity that was revoked. */
-  readonly former: string;
-  readonly admins: readonly string[];
+const releases = [
+  { commit: '82299df', folder: 'format-1', held: {} },
+  // The bindings `kept` and `outside` have `keyHeldBy: Pod` and `Reader`. `orders-db` and `kept` have the policy Purge.
+  { commit: '2488e399', folder: 'format-2', held: { kept: 'held by a keeper', outside: 'held by a reader' } },
+] as const;
+
+/** Returns every record of a store, except the two in which a restore describes itself. */
+async function listRecords(store: Store): Promise<readonly string[]> {
+  const own: readonly string[] = [backupPaths.last, backupPaths.restored];
+  const entries = await Array.fromAsync(iterateEntries(store, ''));
+  return entries.filter(({ key }) => !own.includes(key)).map(({ key, value }) => `${key} ${encodeBase64url(value)}`);
 }
 
-const read = (name: string): Buffer => readFileSync(join(import.meta.dirname, 'format-1', name));
-const facts = JSON.parse(read('facts.json').toString()) as Facts;
-const readIdentity = (name: string): Identity => {
-  const { signingKey, openingKeys } = parseKeyFile(read(`${name}.key`));
-  return { id: signingKey.thumbprint, signingKey, openingKeys };
-};
-const [writer, reader, ...admins] = ['writer', 'reader', 'admin-1', 'admin-2', 'admin-3'].map(readIdentity) as [
-  Identity,
-  Identity,
-  Identity,
-  Identity,
-  Identity,
-];
+describe.each(releases)('a store that commit $commit wrote', ({ folder, held }) => {
+  const released = new ReleasedStore(folder, Object.keys(held));
+  const { facts, writer, reader, admins } = released;
+  const newAdmin = createIdentity({ isSingleKey: true });
+  const createClient = (identity: Identity) => released.createClient(identity);
+  beforeAll(() => released.startEtcd(), buildMilliseconds);
+  afterAll(() => released.close());
 
-let etcd: EtcdServer;
-let settings: EtcdSettings;
-let server: RunningServer;
-let agentsPort: number;
-const clients: LetterlockClient[] = [];
-const fake = createFakeWorkloads();
-
-function createClient(identity: Identity): LetterlockClient {
-  const client = new LetterlockClient({
-    address: server.origin,
-    trust: { pinned: facts.fingerprint },
-    identity,
-  });
-  clients.push(client);
-  return client;
-}
-
-beforeAll(async () => {
-  using folder = mkdtempDisposableSync(join(tmpdir(), 'letterlock-upgrade-'));
-  const snapshot = join(folder.path, 'snapshot.db');
-  writeFileSync(snapshot, gunzipSync(read('snapshot.db.gz')));
-  etcd = await EtcdServer.start({ snapshot });
-  settings = createEtcdSettings([etcd]);
-  agentsPort = await freePort();
-  fake.bindings.put(
-    liveBinding({
-      secrets: [
-        { name: 'db', opens: 'Unlimited' },
-        { name: 'token', opens: 'Once', ttlSeconds: 30 * 86_400 },
-      ],
-    }),
-  );
-  // Run the clock from the time of the snapshot, because its wraps expire after thirty days.
-  const started = Math.floor(Date.now() / 1000);
-  const clock = {
-    nowSeconds: () => facts.writtenAt + Math.floor(Date.now() / 1000) - started,
-    monotonicSeconds: () => Math.floor(performance.now() / 1000),
-  };
-  const replica = generateSigningKey('P-256');
-  const keyFile = join(folder.path, 'replica.key');
-  writeFileSync(keyFile, replica.keyObject.export({ format: 'pem', type: 'pkcs8' }), { mode: 0o600 });
-  server = await startServer(
-    loadConfig({
-      flags: {
-        ...settings.flags,
-        'trust-domain': facts.trustDomain,
-        'init-certificates': facts.admins,
-        'init-threshold': '2',
-        'listen-direct': '127.0.0.1:0',
-        'listen-grpc': `127.0.0.1:${agentsPort}`,
-        'attest-static-key-file': keyFile,
-        'attest-static-fingerprints': replica.thumbprint,
-        'listen-health': 'none',
-        'log-level': 'silent',
-      },
-    }),
-    { clock, workloadPorts: fake.ports },
-  );
-  for (const admin of admins.slice(0, 2)) {
-    await createClient(admin).giveShare({ pin: { acceptUnpinned: true }, boot: server.bootFingerprint });
+  /** Restores a backup of the released store into a second store, and compares every record. */
+  async function expectWholeRestore(): Promise<void> {
+    await backUpAndRestore(released.stores.original, released.stores.restored, released.nowSeconds());
+    const records = await listRecords(released.stores.original);
+    expect(records.length).toBeGreaterThan(80);
+    expect(await listRecords(released.stores.restored)).toEqual(records);
   }
-}, buildMilliseconds);
 
-afterAll(async () => {
-  for (const client of clients) client.close();
-  await server.close();
-  settings[Symbol.dispose]();
-  await etcd.close();
-});
+  /** Checks the data that can be read without changing it. */
+  async function expectReleasedData(): Promise<void> {
+    expect(released.server.fingerprint).toBe(facts.fingerprint);
+    const [asReader, asWriter, asAdmin] = [createClient(reader), createClient(writer), createClient(admins[0])];
+    const states = {
+      stored: 'STORED',
+      opened: 'OPENED',
+      revoked: 'REVOKED',
+      burned: 'BURNED',
+      expired: 'EXPIRED',
+      claimed: 'CLAIMED',
+    };
+    for (const [name, st] of Object.entries(states))
+      expect((await asWriter.wrapStatus(facts.wraps[name]!)).receipt).toMatchObject({ st });
 
-describe('a server on a store that the first release wrote', () => {
-  test('unseals with the instance key that clients have pinned', async () => {
-    expect(server.fingerprint).toBe(facts.fingerprint);
-    expect(await createClient(reader).state()).toMatchObject({ state: 'unsealed' });
+    const readContent = async (path: string, ver?: number): Promise<string> => {
+      using secret = await asReader.readSecret(path, { ver });
+      return Buffer.from(secret.content.expose()).toString();
+    };
+    const contents = [
+      await readContent('team-a/db'),
+      await readContent('team-a/db', 2),
+      await readContent('team-a/year'),
+    ];
+    expect(contents).toEqual(['version three', 'version two', 'a year']);
+    await expect(readContent('team-a/db', 1)).rejects.toMatchObject({ code: 'gone' });
+
+    expect(await asAdmin.grants({ who: reader.id })).toEqual([
+      expect.objectContaining({ path: 'team-a', verbs: ['read', 'list'] }),
+    ]);
+    expect((await asAdmin.fetchKeyset(reader.id)).seq).toBe(2);
+    await expect(asAdmin.revokedIdentities([facts.former, reader.id])).resolves.toEqual([facts.former]);
+
+    await expect(released.readAsNewPod('k8s/shop/orders-db/db')).resolves.toBe('ok');
+    for (const [binding, password] of Object.entries(held)) {
+      using secret = await asReader.readBindingSecret({ namespace: 'shop', binding, secret: 'db' });
+      expect(Buffer.from(secret.values.get('password')!.expose()).toString()).toBe(password);
+    }
+  }
+
+  test('is backed up and restored whole before this release has opened it', async () => {
+    await expectWholeRestore();
   });
 
-  test.each([
-    { name: 'stored', state: 'STORED' },
-    { name: 'opened', state: 'OPENED' },
-    { name: 'revoked', state: 'REVOKED' },
-    { name: 'burned', state: 'BURNED' },
-    { name: 'expired', state: 'EXPIRED' },
-    { name: 'claimed', state: 'CLAIMED' },
-  ])('reports the state $state for the $name wrap', async ({ name, state }) => {
-    const { receipt } = await createClient(writer).wrapStatus(facts.wraps[name]!);
-    expect(receipt.st).toBe(state);
+  test('unseals with the instance key that clients have pinned, and has all its data', async () => {
+    await released.startServer('original');
+    await released.unseal(admins.slice(0, 2));
+    await expectReleasedData();
+  });
+
+  test('replaces an admin, and still has all its data', async () => {
+    const [first, second, third] = admins;
+    const validity = { notBeforeSeconds: released.nowSeconds() - 60, notAfterSeconds: released.nowSeconds() + 3600 };
+    const certificate = createSelfSignedCertificate({ key: newAdmin.signingKey, commonName: 'four', ...validity });
+    const next = [first, third, newAdmin];
+    const args = {
+      admins: next.map(({ id }) => id),
+      certificates: [encodeBase64url(certificate)],
+      gen: 1,
+      k: 2,
+      unsealers: [],
+    };
+    const client = createClient(first);
+    const signed = await client.signOperation('quorum.change', args);
+    await client.submitOperations([signed, await createClient(second).cosignOperation('quorum.change', args, signed)]);
+    const { change } = await client.quorumStatus();
+    for (const admin of next) await createClient(admin).checkNextShare({ change: change!.id });
+    let status = await client.quorumStatus();
+    for (; status.change !== undefined || status.rotating === true; status = await client.quorumStatus())
+      await new Promise((resolve) => setTimeout(resolve, 200));
+    expect([status.gen, status.admins.map(({ id }) => id).toSorted()]).toEqual([2, args.admins.toSorted()]);
+    await expectReleasedData();
+  });
+
+  test('is backed up and restored whole after that change, and unseals only for the new admins', async () => {
+    await released.stopServer();
+    await expectWholeRestore();
+    await released.startServer('restored');
+    await expect(released.unseal([admins[1]])).rejects.toMatchObject({ code: 'bad_proof' });
+    await released.unseal([newAdmin, admins[2]]);
+    await expectReleasedData();
+  });
+
+  test('purges none of the bindings that have not been applied after the restore', async () => {
+    const missing = expect.arrayContaining(Object.keys(held));
+    await expect(released.sweepWithoutBindings()).resolves.toEqual({ purged: [], missing });
   });
 
   test('opens wraps for the original and the rotated key of a reader, and acknowledges an existing claim', async () => {
@@ -149,52 +143,14 @@ describe('a server on a store that the first release wrote', () => {
     expect(st).toBe('OPENED');
   });
 
-  test('reads each version of a secret, and destroys one', async () => {
-    const [asReader, asWriter] = [createClient(reader), createClient(writer)];
-    const readContent = async (path: string, ver?: number): Promise<string> => {
-      using secret = await asReader.readSecret(path, { ver });
-      return Buffer.from(secret.content.expose()).toString();
-    };
-    expect([
-      await readContent('team-a/db'),
-      await readContent('team-a/db', 2),
-      await readContent('team-a/year'),
-    ]).toEqual(['version three', 'version two', 'a year']);
-    await expect(readContent('team-a/db', 1)).rejects.toMatchObject({ code: 'gone' });
-    await asWriter.destroySecret('team-a/db', 2);
-    const versions = await asWriter.secretVersions('team-a/db');
+  test('destroys a version', async () => {
+    const client = createClient(writer);
+    await client.destroySecret('team-a/db', 2);
+    const versions = await client.secretVersions('team-a/db');
     expect(versions.map(({ ver, st }) => [ver, st])).toEqual([
       [3, 'STORED'],
       [2, 'DESTROYED'],
       [1, 'DESTROYED'],
     ]);
-  });
-
-  test('retains the grants, a rotated key and the revocation of an identity', async () => {
-    const client = createClient(admins[0]);
-    const grants = await client.grants();
-    expect(grants.filter(({ who }) => who === reader.id)).toEqual([
-      expect.objectContaining({ path: 'team-a', verbs: ['read', 'list'] }),
-    ]);
-    expect((await client.fetchKeyset(reader.id)).seq).toBe(2);
-    await expect(client.fetchKeyset(facts.former)).rejects.toMatchObject({ code: 'not_found' });
-  });
-
-  test('delivers the existing secret of a binding to a new pod', async () => {
-    const podUid = '7e7b3d0e-6a54-4b7e-8b57-0f5d3f6d5a11';
-    const podName = 'orders-2';
-    const token = 'of a new pod';
-    const audience = `letterlock-enrol:${facts.trustDomain}`;
-    fake.witness.tokens.set(token, { facts: { ...reviewedPod, podName, podUid }, audience });
-    const pod = buildLivePod({ metadata: { name: podName, uid: podUid }, status: { podIP: '127.0.0.1' } });
-    fake.witness.pods.set(`${reviewedPod.namespace}/${podName}`, pod);
-    const identity = createIdentity();
-    const { chain } = await createClient(identity).enrol(token);
-    const key = identity.signingKey;
-    const agent = new TestAgent({ port: agentsPort, trustDomain: facts.trustDomain, key, chain });
-    const rpk = getSealingKey(generateOpeningKey('P-256')).jwk;
-    const results = [await agent.call('Read', { path: 'k8s/shop/orders-db/db', rpk })];
-    agent.close();
-    expect(results).toEqual(['ok']);
   });
 });
