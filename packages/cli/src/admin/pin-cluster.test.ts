@@ -9,7 +9,7 @@ import { buildHealthyCluster, buildServerPodObject, fakeKubectl, serverDigest } 
 import { createHome, type Home } from '../testing/run-cli.ts';
 import { verifyServerProcess } from './boot-identities.ts';
 import { confirmInitialAdmins, readLoggedBoot } from './init-settings.ts';
-import { offerRestoredCluster, pinClusterOfServers } from './pin-cluster.ts';
+import { isOtherCluster, offerRestoredCluster, pinClusterOfServers, requirePinnedContext } from './pin-cluster.ts';
 
 const [genuine, other] = [createClusterSigner('genuine'), createClusterSigner('other')];
 const [fingerprint, boot, nowSeconds] = [hash43('instance'), hash43('boot'), 1_790_000_000];
@@ -87,6 +87,15 @@ test('a cluster other than the pinned one cannot attest a server with its own ke
   await expect(verifyServerProcess(context, evidence, attest(other), undefined)).resolves.toBe(true);
   const strict = verifyServerProcess(context, { ...evidence, needsPinnedKey: true }, attest(other), undefined);
   await expect(strict).rejects.toMatchObject({ exit: 'integrity' });
+});
+
+test('only the pinned context counts as the pinned cluster', async () => {
+  await pinGenuine();
+  const pin = readPin()!;
+  await expect(isOtherCluster(context, pin, { context: 'production' })).resolves.toBe(false);
+  await expect(isOtherCluster(context, pin, { context: 'staging' })).resolves.toBe(true);
+  expect(() => requirePinnedContext(pin, { context: 'production' })).not.toThrow();
+  expect(() => requirePinnedContext(pin, { context: 'staging' })).toThrow('pinned for another context');
 });
 
 describe('initialising through kubectl', () => {

@@ -74,6 +74,32 @@ export async function offerRestoredCluster(
   context.output.note(`Pinned the cluster ${found.context ?? found.issuer} in place of the former one.`);
 }
 
+/**
+ * Checks whether the cluster options name a different cluster from the pinned one. Such a cluster could report this
+ * service's fingerprint and token issuer, and attest an impostor with its own keys.
+ */
+export async function isOtherCluster(
+  context: Context,
+  pin: ClusterPin | undefined,
+  flags: ClusterChoice,
+): Promise<boolean> {
+  if (pin === undefined || (flags.kubeconfig ?? flags.context) === undefined) return false;
+  return !isSameChoice(pin, await resolveClusterChoice(flags, context.environment));
+}
+
+/**
+ * Throws unless kubectl uses the context in which a service was pinned. Through kubectl, the cluster itself says which
+ * service it runs, and it can copy another cluster's issuer and public keys.
+ */
+export function requirePinnedContext(pin: ClusterPin, chosen: ClusterChoice): void {
+  if (isSameChoice(pin, chosen)) return;
+  throw new CommandError(
+    'integrity',
+    'Cannot pin the cluster: its service is pinned for another context or kubeconfig file',
+    "select the service's cluster with --context or --kubeconfig; if you know that this is its cluster, add --replace",
+  );
+}
+
 /** Checks whether a list of signing keys includes one of a pinned cluster's keys. */
 export function sharesKey(pin: ClusterPin, keys: ClusterPin['keys']): boolean {
   const pinned = new Set(pin.keys.map((key) => canonicalize({ ...key })));
@@ -81,7 +107,7 @@ export function sharesKey(pin: ClusterPin, keys: ClusterPin['keys']): boolean {
 }
 
 /** Checks whether two resolved choices name the same context of the same kubeconfig file. */
-export function isSameChoice(first: ClusterChoice, second: ClusterChoice): boolean {
+function isSameChoice(first: ClusterChoice, second: ClusterChoice): boolean {
   return first.kubeconfig === second.kubeconfig && first.context === second.context;
 }
 

@@ -118,7 +118,7 @@ export function formatFollowUpRows(newFingerprint: string | undefined): readonly
         ...(newFingerprint === undefined
           ? []
           : [
-              `give the new fingerprint to every user, keeper and unsealer; users run: letterlock trust add --replace --trust ${newFingerprint}`,
+              `give the new fingerprint to every user, keeper and unsealer; users of kubectl give it once with --trust, and other users run: letterlock trust add --replace --trust ${newFingerprint}`,
             ]),
       ],
     ],

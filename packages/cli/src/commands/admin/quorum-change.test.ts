@@ -97,6 +97,16 @@ describe('replacing an admin', () => {
     expect(await unseal('dora', 'carla')).toMatch(/^state +unsealed$/m);
   });
 
+  test('does not let a machine that never checked the new share give it', async () => {
+    await admins.restart();
+    const { knownServers } = admins.createContext('dora');
+    knownServers.changeAll(admins.fingerprint, (server) => ({
+      ...server,
+      shares: Object.fromEntries(Object.entries(server.shares!).map(([id, pin]) => [id, { ...pin, generation: 1 }])),
+    }));
+    expect(await admins.demand('dora', 'unseal', 8)).toContain('generation 2, which you never checked on this machine');
+  });
+
   test('makes a machine that saw it refuse an older store, unless --restored is given', async () => {
     await admins.restart(backup);
     const refusal = /admins of generation 1, and this machine has seen generation 2 in force/;

@@ -6,12 +6,12 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { suggest } from '../../errors/suggested-commands.ts';
 import { runOrWarn } from '../../errors/after-success.ts';
 import { toAttestationResult, type ClusterAttestation, type PinnedCluster } from '../../admin/cluster-attestation.ts';
-import { isSameChoice, offerRestoredCluster } from '../../admin/pin-cluster.ts';
+import { isOtherCluster, offerRestoredCluster } from '../../admin/pin-cluster.ts';
 import { openAdminRoute } from '../../connection/admin-route.ts';
 import { checkFingerprint, readIdentity } from '../../connection/connect.ts';
 import type { Context } from '../../program/context.ts';
 import { CommandError, exitStatus, createUsageError } from '../../errors/exit-status.ts';
-import { clusterOptions, createKubectl, resolveClusterChoice, type ClusterChoice } from '../../kubernetes/kubectl.ts';
+import { clusterOptions, createKubectl, type ClusterChoice } from '../../kubernetes/kubectl.ts';
 import type { Result, Row } from '../../terminal/output.ts';
 import type { ClusterPin } from '../../state/known-servers.ts';
 import { formatTime } from '../../terminal/time-text.ts';
@@ -143,15 +143,6 @@ function chooseCluster(
   }
   if (flags.offline || (!isChosen && !pin.isReachable)) return { pin, kubectl: undefined };
   return { pin, kubectl: createKubectl(isChosen ? flags : pin) };
-}
-
-/**
- * Checks whether the cluster options name a different cluster from the pinned one. Such a cluster could report this
- * service's fingerprint and token issuer, and attest an impostor with its own keys.
- */
-async function isOtherCluster(context: Context, pin: ClusterPin | undefined, flags: ClusterChoice): Promise<boolean> {
-  if (pin === undefined || (flags.kubeconfig ?? flags.context) === undefined) return false;
-  return !isSameChoice(pin, await resolveClusterChoice(flags, context.environment));
 }
 
 function createUnreachedVisit(pod: string): Visit {

@@ -15,7 +15,7 @@ import { requireOption } from '../../identities/other-identities.ts';
 import { chooseReleasePolicy } from '../../releases/release-options.ts';
 import type { Row } from '../../terminal/output.ts';
 import { confirm } from '../../terminal/prompt.ts';
-import { isSameChoice, sharesKey } from '../../admin/pin-cluster.ts';
+import { requirePinnedContext, sharesKey } from '../../admin/pin-cluster.ts';
 import { openAdminRoute } from '../../connection/admin-route.ts';
 import { findPinnedServer, type Service } from '../../connection/service.ts';
 import type { ClusterPin } from '../../state/known-servers.ts';
@@ -89,14 +89,7 @@ export const trustClusterCommand = defineCommand({
     );
     if (before !== undefined && !flags.replace) requireSameCluster(before, facts, keys);
     const { kubeconfig, context: chosen } = isReachable ? await resolveClusterChoice(flags, context.environment) : {};
-    // Through kubectl, the cluster itself says which service it runs, and it can copy another cluster's public keys.
-    if (route.through && before && !flags.replace && !isSameChoice(before, { kubeconfig, context: chosen })) {
-      throw new CommandError(
-        'integrity',
-        `Cannot pin the cluster: the service ${fingerprint} is pinned for another context or kubeconfig file`,
-        "select the service's cluster with --context or --kubeconfig; if you know that this is its cluster, add --replace",
-      );
-    }
+    if (route.through && before && !flags.replace) requirePinnedContext(before, { kubeconfig, context: chosen });
     const pin: ClusterPin = {
       issuer: facts.issuer,
       keys,
