@@ -6,7 +6,7 @@
  */
 import { CommandError } from '../errors/exit-status.ts';
 import type { Context } from '../program/context.ts';
-import type { KnownServer, SharePin } from '../state/known-servers.ts';
+import { withoutNextFingerprint, type KnownServer, type SharePin } from '../state/known-servers.ts';
 import { storeOrWarn } from '../state/own-folder.ts';
 
 /** Returns all of an admin's pinned shares of a service: the current one, a pending one, and former ones. */
@@ -67,15 +67,16 @@ export function forgetAbandonedChange(context: Context, fingerprint: string, pen
   const { otherShares, generation } = context.knownServers.installation(fingerprint);
   const isStale = (pin: SharePin): boolean => isAbandoned(pin) && pin.generation > generation;
   if (!otherShares.some((pins) => Object.values(pins).flat().some(isStale))) return;
-  context.knownServers.changeAll(fingerprint, ({ nextFingerprint: _, ...server }) => ({
-    ...server,
+  context.knownServers.changeAll(fingerprint, (server) => ({
+    ...withoutNextFingerprint(server),
     otherShares: Object.fromEntries(
       Object.entries(server.otherShares ?? {}).map(([id, pins]) => [id, pins.filter((pin) => !isStale(pin))]),
     ),
   }));
 }
 
-function settle({ change: _, ...pin }: SharePin): SharePin {
+function settle(pending: SharePin): SharePin {
+  const { change: _, ...pin } = pending;
   return pin;
 }
 

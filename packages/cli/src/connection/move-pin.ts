@@ -4,6 +4,7 @@
  * @module
  */
 import type { Context } from '../program/context.ts';
+import { withoutNextFingerprint } from '../state/known-servers.ts';
 
 /** Pins `to` in place of `from` for every address. Call it only once the user has confirmed the new fingerprint. */
 export function movePin(
@@ -14,9 +15,9 @@ export function movePin(
   // The pin changes last, so that the user can repeat an interrupted command.
   knownSecrets.copyService(from, to);
   knownBindings.copyService(from, to);
-  knownServers.changeAll(from, ({ nextFingerprint: _, formerFingerprints = [], ...server }) => ({
-    ...server,
+  knownServers.changeAll(from, (server) => ({
+    ...withoutNextFingerprint(server),
     fingerprint: to,
-    formerFingerprints: [...formerFingerprints, server.fingerprint].filter((each) => each !== to),
+    formerFingerprints: [...(server.formerFingerprints ?? []), server.fingerprint].filter((each) => each !== to),
   }));
 }

@@ -113,6 +113,12 @@ export function hasFingerprint(server: KnownServer, fingerprint: string): boolea
   return [server.fingerprint, server.nextFingerprint, ...(server.formerFingerprints ?? [])].includes(fingerprint);
 }
 
+/** Returns an entry without the fingerprint that a pending change announced. */
+export function withoutNextFingerprint(server: KnownServer): KnownServer {
+  const { nextFingerprint: _, ...rest } = server;
+  return rest;
+}
+
 /** A service that commands use when they are given no address. */
 export interface RememberedService {
   readonly fingerprint: string;

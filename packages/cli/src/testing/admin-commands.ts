@@ -43,7 +43,7 @@ export class AdminCommands implements AsyncDisposable {
     const nowSeconds = Math.floor(Date.now() / 1000);
     for (const name of ['anna', 'ben', 'carla', 'dora', 'unsealer'])
       createAdminFiles({ name, kind: 'P-256', folder, isReplacing: false, nowSeconds });
-    const pem = commands.#replicaKey.keyObject.export({ format: 'pem', type: 'pkcs8' }).toString();
+    const pem = commands.#replicaKey.keyObject.export({ format: 'pem', type: 'pkcs8' });
     writeFileAtomically(join(folder, 'replica.pem'), pem, { isReplacing: false });
     commands.#port = await freePort();
     await commands.restart([]);

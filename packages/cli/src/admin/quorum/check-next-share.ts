@@ -8,6 +8,7 @@ import { followRotation } from '../../connection/follow-rotation.ts';
 import { CommandError } from '../../errors/exit-status.ts';
 import { suggest } from '../../errors/suggested-commands.ts';
 import type { Context } from '../../program/context.ts';
+import { withoutNextFingerprint } from '../../state/known-servers.ts';
 import { pinReplicas, type VerifiedReplicas } from '../check-own-share.ts';
 import { listSharePins, pinShare, recordGeneration } from '../share-pins.ts';
 import { listUnchecked, lostChangeAdvice } from './describe-quorum.ts';
@@ -43,8 +44,10 @@ export async function checkNextShare(
     return status && { boot: status.boot, token: status.token, trustDomain };
   });
   const beforeConfirm = (next: NextShare): void => {
-    context.knownServers.changeAll(fingerprint, ({ nextFingerprint: _, ...server }) =>
-      next.fingerprint === fingerprint ? server : { ...server, nextFingerprint: next.fingerprint },
+    context.knownServers.changeAll(fingerprint, (server) =>
+      next.fingerprint === fingerprint
+        ? withoutNextFingerprint(server)
+        : { ...server, nextFingerprint: next.fingerprint },
     );
     pinShare(context, fingerprint, identity.id, { ...next.pin, boot, change: change.id });
   };

@@ -100,10 +100,9 @@ describe('replacing an admin', () => {
   test('does not let a machine that never checked the new share give it', async () => {
     await admins.restart();
     const { knownServers } = admins.createContext('dora');
-    knownServers.changeAll(admins.fingerprint, (server) => ({
-      ...server,
-      shares: Object.fromEntries(Object.entries(server.shares!).map(([id, pin]) => [id, { ...pin, generation: 1 }])),
-    }));
+    const [id, [pin]] = Object.entries(knownServers.installation(admins.fingerprint).otherShares[0]!)[0]!;
+    const shares = { [id]: { ...pin!, generation: 1 } };
+    knownServers.changeAll(admins.fingerprint, (server) => ({ ...server, shares, otherShares: {} }));
     expect(await admins.demand('dora', 'unseal', 8)).toContain('generation 2, which you never checked on this machine');
   });
 
