@@ -84,6 +84,10 @@ export function duration(min: string, max: string): SettingReader<number> {
   }, `a duration from ${min} to ${max}, such as 90m`);
 }
 
+/** Parses the age from which a backup is too old. A duration of zero turns the check off. */
+export const backupAge: SettingReader<number> = (value, at, folder) =>
+  typeof value === 'string' && /^(?:0+[hms])+$/.test(value) ? 0 : duration('1s', '8760h')(value, at, folder);
+
 export const filePath: SettingReader<string> = (value, at, folder) =>
   resolve(folder, matching(/^[^]+$/, 'the path of a file')(value, at));
 

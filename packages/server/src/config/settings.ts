@@ -428,7 +428,7 @@ export const settings = {
     help: 'How long etcd retains audit records. Copies in audit sinks are not affected. The in-memory store instead retains the last 10,000 records, and any records that a sink has not yet received.',
   },
   'backup.maxAge': {
-    read: readers.duration('0s', '8760h'),
+    read: readers.backupAge,
     default: '36h',
     help: 'Age from which the last good backup counts as too old, for alerts and "kubectl letterlock doctor". Use 0s if you back up etcd by other means.',
   },
