@@ -64,7 +64,7 @@ export const unsealerInitCommand = defineCommand({
 
 export const unsealerEncryptKeyCommand = defineCommand({
   description:
-    'Encrypts the key file that --key names with AWS KMS, for "letterlock unsealer run --encrypted-key". The ' +
+    'Encrypts the key file that --key names with AWS KMS, for "letterlock unsealer run --encrypted-key FILE". The ' +
     'command uses the AWS credentials of its environment, and needs the permission kms:Encrypt. It does not ' +
     'delete the plain key file.',
   options: {

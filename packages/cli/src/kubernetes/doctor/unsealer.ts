@@ -8,7 +8,11 @@ import { findSamples, healthPort } from './server-metrics.ts';
 
 const name = 'unsealer';
 const deploymentName = 'letterlock-unsealer';
-const guide = 'docs/how-to/runbook.md#an-unsealer-is';
+const advice = {
+  absent: 'start the missing unsealer, or remove it; see docs/how-to/runbook.md#an-unsealer-is-absent',
+  holding: 'see docs/how-to/runbook.md#an-unsealer-is-holding',
+  blocked: 'see docs/how-to/runbook.md#an-unsealer-is-blocked',
+} as const;
 
 export const unsealerCheck: ClusterCheck = {
   name,
@@ -47,7 +51,13 @@ async function checkChartUnsealer({ kubectl, namespace }: Examined): Promise<rea
   if (typeof state !== 'string' || typeof says !== 'string')
     return [warn(name, `not checked: cannot forward a port to ${pod.metadata.name}`, `read its log: ${readLog}`)];
   if (state === 'ready') return [ok(name, `${deploymentName} is ready`)];
-  return [fail(name, `${deploymentName} is ${state}: ${says.replace(/\.$/, '')}`, `see ${guide}-${state}`)];
+  return [
+    fail(
+      name,
+      `${deploymentName} is ${state}: ${says.replace(/\.$/, '')}`,
+      state === 'holding' ? advice.holding : advice.blocked,
+    ),
+  ];
 }
 
 /** Compares the number of authorised unsealers with the number that poll the servers. */
@@ -60,7 +70,7 @@ async function checkAuthorised({ readServerMetrics }: Examined): Promise<readonl
   const [authorised, present, holding] = [count('authorised'), count('present'), count('holding')];
   if (authorised === 0) return [ok(name, 'none is authorised, so admins must unseal if all servers restart')];
   const found = `${present} of ${authorised} authorised are polling the servers`;
-  if (present < authorised) return [fail(name, found, `start the missing unsealer, or remove it; see ${guide}-absent`)];
+  if (present < authorised) return [fail(name, found, advice.absent)];
   if (holding === 0) return [ok(name, found)];
-  return [fail(name, `${holding} of ${authorised} are holding after a seal or a rollback`, `see ${guide}-holding`)];
+  return [fail(name, `${holding} of ${authorised} are holding after a seal or a rollback`, advice.holding)];
 }
