@@ -5,6 +5,7 @@
  */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { PassThrough } from 'node:stream';
 import { MemoryStore, type Entry } from '@letterlock/core';
 import { generateSigningKey } from '@letterlock/crypto';
 import { loadConfig } from '@letterlock/server/config';
@@ -17,6 +18,7 @@ import { buildProgram } from '../program/build-program.ts';
 import { openLocalFiles, type Context } from '../program/context.ts';
 import { hideDashedIds, showDashedIds } from '../program/program.ts';
 import { Output } from '../terminal/output.ts';
+import type { Terminal } from '../terminal/prompt.ts';
 import { freePort } from './relay.ts';
 import { createHome, splitCommandLine } from './run-cli.ts';
 
@@ -24,6 +26,12 @@ export interface AdminOutcome {
   readonly status: number;
   /** Standard output, the notes, the warnings and the error line. */
   readonly text: string;
+}
+
+function createTerminal(answer: string, write: Terminal['write']): Terminal {
+  const input = Object.assign(new PassThrough(), { setRawMode: () => undefined });
+  input.write(`${answer}\r`);
+  return { input, isInteractive: true, write } as unknown as Terminal;
 }
 
 export class AdminCommands implements AsyncDisposable {
@@ -84,8 +92,11 @@ export class AdminCommands implements AsyncDisposable {
     });
   }
 
-  /** Runs a command as a person. A word that ends in `.crt` or `.signed` names a file in the shared folder. */
-  async run(name: string, line: string): Promise<AdminOutcome> {
+  /**
+   * Runs a command as a person. A word that ends in `.crt` or `.signed` names a file in the shared folder.
+   * @param answer - The line that the person types at a prompt. By default, there is no terminal.
+   */
+  async run(name: string, line: string, answer?: string): Promise<AdminOutcome> {
     const words = splitCommandLine(`${line} --key ${name}.key --address https://127.0.0.1:${this.#port}`).map((word) =>
       /^[\w-]+\.(?:crt|key|signed)$/.test(word) ? this.home.path(word) : word,
     );
@@ -93,7 +104,8 @@ export class AdminCommands implements AsyncDisposable {
     const write = (more: string): void => void (text += more);
     const program = await buildProgram(new Set(words), async (command, parser) => {
       const context = this.createContext(name, showDashedIds(parser.optsWithGlobals<GlobalOptions>()), write);
-      await command.run(context, { arguments: parser.args, options: showDashedIds(parser.opts()) });
+      const terminal = answer === undefined ? context.terminal : createTerminal(answer, write);
+      await command.run({ ...context, terminal }, { arguments: parser.args, options: showDashedIds(parser.opts()) });
     });
     try {
       await program.parseAsync(hideDashedIds(words), { from: 'user' });

@@ -11,7 +11,7 @@ import type { Context } from '../../program/context.ts';
 import { withoutNextFingerprint } from '../../state/known-servers.ts';
 import { pinReplicas, type VerifiedReplicas } from '../check-own-share.ts';
 import { listSharePins, pinShare, recordGeneration } from '../share-pins.ts';
-import { listUnchecked, lostChangeAdvice } from './describe-quorum.ts';
+import { adviseOnLostChange, listUnchecked } from './describe-quorum.ts';
 import { ignoreUnavailable } from './read-quorum.ts';
 
 /** The commit takes a few seconds, and so does the rotation of the other keys. */
@@ -31,12 +31,17 @@ export interface CheckedChange {
 export async function checkNextShare(
   context: Context,
   connected: ConnectedAdmin,
-  { boot }: QuorumStatus,
+  before: QuorumStatus,
   change: PendingChange,
 ): Promise<CheckedChange> {
   const { client, fingerprint, identity } = connected;
   const { signal } = context;
-  if (!change.held) throw new CommandError('unavailable', 'Cannot check your new share', lostChangeAdvice);
+  if (!change.held)
+    throw new CommandError(
+      'unavailable',
+      'Cannot check your new share',
+      adviseOnLostChange(before, change, fingerprint),
+    );
   const { trustDomain } = await client.state({ signal });
   // A new admin may not read the unseal status yet, so the attestations come from the quorum's status.
   const replicas = await pinReplicas(context, connected, async (replica) => {
@@ -49,7 +54,7 @@ export async function checkNextShare(
         ? withoutNextFingerprint(server)
         : { ...server, nextFingerprint: next.fingerprint },
     );
-    pinShare(context, fingerprint, identity.id, { ...next.pin, boot, change: change.id });
+    pinShare(context, fingerprint, identity.id, { ...next.pin, boot: before.boot, change: change.id });
   };
   const pin = listSharePins(context, fingerprint, identity.id).find((each) => each.change === change.id);
   const checking = client.checkNextShare({ change: change.id, pin, beforeConfirm, signal });

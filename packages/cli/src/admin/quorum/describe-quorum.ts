@@ -3,6 +3,7 @@ import type { QuorumStatus } from '@letterlock/client';
 import { importVerifyingKey } from '@letterlock/crypto';
 import type { PendingChange, QuorumMember } from '@letterlock/protocol';
 import { suggestToAdmin } from '../../errors/suggested-commands.ts';
+import { toPinnableName } from '../../files/admin-files.ts';
 import type { Result, Row } from '../../terminal/output.ts';
 import type { Members } from './plan-change.ts';
 
@@ -60,13 +61,25 @@ export function formatProgressRows(status: QuorumStatus, change: PendingChange, 
     ['new fingerprint', findNextFingerprint(change, fingerprint)],
     ['signed by', formatNames(status.admins, change.signers)],
     ['checked by', formatNames(change.admins, change.checked)],
-    ['next', change.held ? next : lostChangeAdvice],
+    ['next', change.held ? next : adviseOnLostChange(status, change, fingerprint)],
   ];
 }
 
-/** The advice for a pending change whose keys no replica has. */
-export const lostChangeAdvice =
-  'no reachable server has the keys of this change, which are lost when all servers restart or are sealed; the old admins stay in force, and a quorum of them must run the change again with --replace';
+/** Returns the advice for a pending change whose keys no replica has, with the command that repeats the change. */
+export function adviseOnLostChange({ admins }: Members, change: PendingChange, fingerprint: string): string {
+  const isMissingFrom = (others: readonly QuorumMember[]) => (member: QuorumMember) =>
+    others.every(({ id }) => id !== member.id);
+  const words = [
+    'quorum change',
+    ...change.admins.filter(isMissingFrom(admins)).map(({ name }) => `--add ${toPinnableName(name) ?? 'NAME'}.crt`),
+    ...admins.filter(isMissingFrom(change.admins)).map(({ id }) => `--remove ${id}`),
+    `--threshold ${change.k}`,
+    ...(findNextFingerprint(change, fingerprint) === undefined ? [] : ['--rotate-instance-key']),
+    ...(change.admins.length === 1 ? ['--accept-single-holder'] : []),
+    '--replace',
+  ];
+  return `no reachable server has the keys of this change, which are lost when all servers restart or are sealed; the old admins stay in force until a quorum of them signs it again: ${suggestToAdmin(words.join(' '))}`;
+}
 
 /** Converts the quorum's status for JSON output, without the encrypted share and the attestation. */
 export function toQuorumResult({ gen, k, admins, unsealers, rotating, change }: QuorumStatus): Result {

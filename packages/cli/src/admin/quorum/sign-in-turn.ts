@@ -11,6 +11,8 @@ import { suggestToAdmin } from '../../errors/suggested-commands.ts';
 import { readAdminCertificates, type AdminCertificate } from '../../files/admin-files.ts';
 import type { OptionValues } from '../../program/command.ts';
 import type { Context } from '../../program/context.ts';
+import type { Row } from '../../terminal/output.ts';
+import { confirm } from '../../terminal/prompt.ts';
 import { addSignature, openSignatureFile, quorumOptions, type OperationReport } from '../operations.ts';
 import { formatNames } from './describe-quorum.ts';
 
@@ -21,6 +23,7 @@ export const turnOptions = {
   ...quorumOptions,
   '--file <file>':
     'file that collects the signatures, which each admin passes to the next; default: a file in the current folder whose name is derived from the operation',
+  '--yes': 'sign without a confirmation; without a terminal, the command never asks',
 } as const;
 
 export interface TurnOperation<N extends RunningOperation> {
@@ -30,6 +33,8 @@ export interface TurnOperation<N extends RunningOperation> {
   readonly words: string;
   /** The other files that the next admin needs. */
   readonly attachments: readonly string[];
+  /** The rows that describe the operation, and its risks. The admin sees both before signing. */
+  readonly preview: { readonly rows: readonly Row[]; readonly risks: readonly string[] };
 }
 
 /** The result of one admin's turn. The rows say who has signed and, if more admins must sign, what they must type. */
@@ -38,18 +43,21 @@ export interface Turn extends OperationReport {
   readonly file: string;
 }
 
-/** Adds this admin's signature to the signature file, and sends the file's signatures to the service. */
+/** Asks for confirmation at a terminal, adds this admin's signature to the signature file, and sends the file's signatures to the service. */
 export async function signInTurn<N extends RunningOperation>(
   context: Context,
   connected: Connected,
   { admins }: QuorumStatus,
   options: OptionValues<typeof turnOptions>,
-  { name, args, words, attachments }: TurnOperation<N>,
+  { name, args, words, attachments, preview }: TurnOperation<N>,
 ): Promise<Turn> {
   // The name depends on the operation, so that a file from an earlier change is not in the way.
   const digest = createHash('sha256').update(connected.fingerprint).update(canonicalize(args)).digest('hex');
   const file = options.file ?? `${name.replace('.', '-')}-${digest.slice(0, 8)}.signed`;
   const signatures = openSignatureFile(file, options.for);
+  for (const risk of preview.risks) context.output.warn(risk);
+  if (context.terminal.isInteractive && !options.yes)
+    await confirmOperation(context, preview.rows, attachments.length > 0);
   const { outcome, signers } = await addSignature(context, connected, signatures, { name, args });
   const result = { op: name, file, signers, ...outcome };
   const signedBy = formatNames(admins, signers);
@@ -66,6 +74,21 @@ export async function signInTurn<N extends RunningOperation>(
       ['', command],
     ],
   };
+}
+
+/**
+ * Asks the admin to confirm an operation. The previous signer usually supplies the certificates too, and could put a
+ * second key of their own under the expected name.
+ */
+async function confirmOperation({ terminal }: Context, rows: readonly Row[], addsKeys: boolean): Promise<void> {
+  const question = [
+    'You are about to sign:',
+    ...rows.flatMap(([label, texts = []]) => [texts].flat().map((text) => `  ${label}: ${text}`)),
+    addsKeys
+      ? 'Anyone can put any name into a certificate. Ask the owner of each added key for its id, and compare the two.'
+      : 'Check that you have agreed to this.',
+  ];
+  if (!(await confirm(terminal, question, 'add --yes'))) throw createUsageError('Nothing was signed');
 }
 
 /** Throws unless the user is an admin in force, because any other signature would spoil the signature file. */

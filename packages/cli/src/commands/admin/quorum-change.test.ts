@@ -34,6 +34,7 @@ describe('replacing an admin', () => {
 
   test.each([
     ['no change', '', /no change is given/],
+    ['only --replace', '--replace', /no change is given/],
     ['an unreachable threshold', '--remove ben --threshold 3', /threshold of 3 needs 3 admins, and there would be 2/],
     ['a threshold of zero', '--threshold 0', /must be a number from 1/],
     ['an unknown name', '--remove bob', /no admin or unsealer has the name or id bob; choose from: anna, ben, carla/],
@@ -46,8 +47,17 @@ describe('replacing an admin', () => {
     expect(existsSync(admins.home.path('no.signed'))).toBe(false);
   });
 
+  test.each([change, 'quorum add-unsealer dora.crt'])(
+    'shows the added id, and signs nothing if "%s" is declined',
+    async (line) => {
+      const { status, text } = await admins.run('anna', `${line} --file no.signed`, 'no');
+      expect(text).toMatch(/Warning: [^]*dora \([\w-]{43}\)[^]*Type yes to accept/);
+      expect([status, existsSync(admins.home.path('no.signed'))]).toEqual([2, false]);
+    },
+  );
+
   test('shows both sets, the signers and the risk, and counts an admin who signs twice once', async () => {
-    await admins.demand('anna', `${change} --file one.signed`);
+    expect(await admins.run('anna', `${change} --file one.signed`, 'yes')).toMatchObject({ status: 0 });
     const text = await admins.demand('anna', `${change} --file one.signed`);
     expect(text).toMatch(/^old admin +ben \(\S+\) +REMOVED$[^]*^new admin +dora \(\S+\) +ADDED$/m);
     expect(text).toMatch(/^signed by +anna \(1 of 2 signatures\)\nnext .* to one of ben, carla, who runs:$/m);
@@ -78,7 +88,9 @@ describe('replacing an admin', () => {
     await admins.demand('carla', 'share check');
     await admins.restart();
     expect(await unseal('ben', 'carla')).toContain('a change of admins that is not in force in this store');
-    expect(await admins.demand('anna', 'share check', 7)).toContain('--replace');
+    expect(await admins.demand('anna', 'share check', 7)).toMatch(
+      /change --add dora.crt --remove \S+ --threshold 2 --replace/,
+    );
     expect(await approve(`${change} --replace --file three.signed`)).toMatch(/^checked by +nobody$/m);
   });
 
@@ -122,7 +134,7 @@ describe('rotating the instance key while removing an unsealer', () => {
 
   test('starts with an unsealer, whose power the command states', async () => {
     const text = await approve('quorum add-unsealer unsealer.crt --file unsealer.signed');
-    expect(text).toMatch(/is added$[^]*its key plus a backup is as powerful as a quorum/m);
+    expect(text).toMatch(/its key plus a backup is as powerful as a quorum[^]*is added$/m);
     expect(await admins.demand('ben', 'quorum status')).toMatch(/^unsealer +unsealer \(/m);
   });
 

@@ -4,11 +4,11 @@ import { basename } from 'node:path';
 import type { QuorumStatus } from '@letterlock/client';
 import { limits, type PendingChange } from '@letterlock/protocol';
 import {
+  adviseOnLostChange,
   describeRisks,
   findNextFingerprint,
   formatChangeRows,
   formatProgressRows,
-  lostChangeAdvice,
   toQuorumResult,
 } from '../../admin/quorum/describe-quorum.ts';
 import { hasSameMembers, planChange, type PlannedChange } from '../../admin/quorum/plan-change.ts';
@@ -29,7 +29,8 @@ const options = {
   '--rotate-instance-key':
     'also replace the key that identifies the service; every client must then pin its new fingerprint',
   '--accept-single-holder': "allow a change that leaves one admin, although losing that admin's key loses all data",
-  '--replace': 'replace the pending change, for example one that was lost when all servers restarted',
+  '--replace':
+    'replace the pending change, for example one that was lost when all servers restarted; give all options of the new change',
   ...turnOptions,
 } as const;
 
@@ -66,7 +67,7 @@ export const quorumChangeCommand = defineCommand({
     const pending = current.change;
     const planned = planChange(current, { ...requested, replaces: flags.replace ? pending?.id : undefined });
     if (pending !== undefined && !flags.replace) {
-      requireSameChange(pending, planned, fingerprint);
+      requireSameChange(current, pending, planned, fingerprint);
       printPending(context, connected, current, pending);
       return;
     }
@@ -75,6 +76,10 @@ export const quorumChangeCommand = defineCommand({
       args: planned.args,
       words: formatWords(flags, current, planned),
       attachments: flags.add ?? [],
+      preview: {
+        rows: formatChangeRows(current, planned.next),
+        risks: describeRisks(planned.next, flags.rotateInstanceKey),
+      },
     });
     if (turn.isDone) {
       const approved = await readQuorum(context, connected);
@@ -89,7 +94,6 @@ export const quorumChangeCommand = defineCommand({
       const result = { ...toQuorumResult(current), proposed: { ...planned.next }, ...turn.result };
       context.output.result(result, [...formatChangeRows(current, planned.next), ...turn.rows]);
     }
-    for (const risk of describeRisks(planned.next, flags.rotateInstanceKey)) context.output.warn(risk);
   },
 });
 
@@ -99,7 +103,7 @@ function readRequest(flags: OptionValues<typeof options>) {
   const threshold = flags.threshold === undefined ? undefined : Number(flags.threshold);
   if (threshold !== undefined && !(Number.isInteger(threshold) && threshold >= 1 && threshold <= limits.admins))
     throw createUsageError(`Cannot change the admins: --threshold must be a number from 1 to ${limits.admins}`);
-  if (add.length + remove.length === 0 && threshold === undefined && !rotatesInstanceKey && !flags.replace) {
+  if (add.length + remove.length === 0 && threshold === undefined && !rotatesInstanceKey) {
     throw createUsageError(
       'Cannot change the admins: no change is given',
       'give --add, --remove, --threshold or --rotate-instance-key',
@@ -117,8 +121,17 @@ function readRequest(flags: OptionValues<typeof options>) {
 }
 
 /** Throws unless the pending change is the requested one and can still be completed. */
-function requireSameChange(pending: PendingChange, { args, next }: PlannedChange, fingerprint: string): void {
-  if (!pending.held) throw createUsageError('Cannot change the admins: an earlier change is pending', lostChangeAdvice);
+function requireSameChange(
+  current: QuorumStatus,
+  pending: PendingChange,
+  { args, next }: PlannedChange,
+  fingerprint: string,
+): void {
+  if (!pending.held)
+    throw createUsageError(
+      'Cannot change the admins: an earlier change is pending',
+      adviseOnLostChange(current, pending, fingerprint),
+    );
   const isRotating = findNextFingerprint(pending, fingerprint) !== undefined;
   if (hasSameMembers(pending, next) && isRotating === (args.rotate_instance_key === true)) return;
   throw createUsageError(

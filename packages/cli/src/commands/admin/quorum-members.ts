@@ -87,6 +87,7 @@ export const quorumCancelCommand = defineCommand({
       args: { change: change.id },
       words: 'quorum cancel',
       attachments: [],
+      preview: { rows: [['change', 'to be cancelled'], ...formatChangeRows(status, change)], risks: [] },
     });
     context.output.result(
       { change: change.id, ...turn.result },
@@ -136,6 +137,7 @@ export const quorumAddUnsealerCommand = defineCommand({
       args: { certificate: der, gen: status.gen },
       words: `quorum add-unsealer ${quoteForShell(basename(path))}`,
       attachments: [path],
+      preview: { rows: [['new unsealer', unsealer]], risks: [unsealerRisk] },
     });
     if (turn.isDone && (await readQuorum(context, connected)).unsealers.every((each) => each.id !== id)) {
       throw createUsageError(
@@ -147,6 +149,5 @@ export const quorumAddUnsealerCommand = defineCommand({
       ['unsealer', turn.isDone ? `${unsealer} is added` : unsealer],
       ...turn.rows,
     ]);
-    context.output.warn(unsealerRisk);
   },
 });
