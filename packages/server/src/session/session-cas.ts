@@ -6,6 +6,7 @@
  */
 import {
   computePollSeconds,
+  isValidFor,
   WorkloadAuthorities,
   type GuardedClock,
   type RotationTimes,
@@ -126,22 +127,26 @@ export class SessionCas implements Disposable {
     return undefined;
   }
 
-  async #advance(authorities: WorkloadAuthorities): Promise<number> {
-    const { log } = this.#options;
+  async #advance(authorities: WorkloadAuthorities): Promise<number | undefined> {
+    const { log, clock, times } = this.#options;
+    let hasStepped = false;
     try {
-      // Several steps may be overdue after an outage. Take them all before agents receive a trust bundle.
+      // Several steps may be overdue after an outage. Reach a CA that can issue before agents receive a trust bundle.
       for (let count = 0; count < maxOverdueSteps; count += 1) {
         const step = await authorities.advance();
         if (step === undefined) break;
+        hasStepped = true;
         if (step === 'extend')
           log.warn({ seq: authorities.seq }, 'Extended the workload CA, because it could not issue certificates');
         else log.warn({ step, seq: authorities.seq }, 'Rotated the workload CAs');
+        if (isValidFor(authorities.trusted[0]!, clock.nowSeconds(), times.leaf)) break;
       }
     } finally {
       // A store that is full or unavailable must not stop this server from renewing its certificate with a valid CA.
       if (!this.#isDisposed) await this.#publish(authorities);
     }
-    return this.#advanceEveryMilliseconds;
+    // After a step, check again soon, because the next one may be overdue too.
+    return hasStepped ? undefined : this.#advanceEveryMilliseconds;
   }
 
   async #publish(authorities: WorkloadAuthorities): Promise<void> {
