@@ -22,7 +22,7 @@ import {
 import { checkpointPaths, buildCallerFacts, type AuditTrail } from '../audit/index.ts';
 import type { OperationActionName } from '../policy/actions.ts';
 import type { Permitted } from '../policy/permitted.ts';
-import type { Barrier, CallOptions, Operation, OperationOnce, SweepPage, SweptPage } from '../store/index.ts';
+import type { Barrier, CallOptions, Compare, Operation, OperationOnce, SweepPage, SweptPage } from '../store/index.ts';
 import {
   acknowledgedAdmins,
   AcknowledgementGate,
@@ -131,6 +131,15 @@ export class Installation<Session extends Disposable = Disposable> {
    */
   admins(): ReadonlyMap<string, Admin> {
     return this.#state.stored?.admins ?? new Map(this.#options.admins.map((admin) => [admin.id, admin]));
+  }
+
+  /**
+   * Returns a transaction condition that fails once the admins that `admins` returns now have been replaced, or the
+   * service has been sealed. Another replica may already have done either.
+   * @throws 'sealed'
+   */
+  requireAdminsUnchanged(): Compare {
+    return { key: systemPaths.epoch, field: 'mod', is: '=', revision: this.#state.requireOpened().epochRevision };
   }
 
   /**
@@ -332,7 +341,7 @@ export class Installation<Session extends Disposable = Disposable> {
   /**
    * Seals the installation. Increments the stored seal counter (`sys/epoch`), which makes the other replicas seal too,
    * and writes an audit record. This process erases its keys even if the write fails.
-   * @throws 'sealed', or 'conflict' if the operation was already applied. After 'unavailable' or 'internal', this
+   * @throws 'sealed', 'denied' if the admin is being removed, or 'conflict' if the operation was already applied. After 'unavailable' or 'internal', this
    * process is sealed, but the store may have no record of the seal.
    */
   async seal(permitted: Permitted<'seal'>, operation: OperationOnce): Promise<SealResponse> {

@@ -13,6 +13,8 @@ export interface OperationOnce {
   readonly oh: string;
   readonly exp: number;
   readonly signers: readonly string[];
+  /** A condition that holds while the admins against whom the signatures were verified are still in force. */
+  readonly adminsUnchanged?: Compare;
 }
 
 /** The maximum number of admins who can sign one operation, which equals the maximum number of admins. */
@@ -42,7 +44,7 @@ export class OperationLedger {
    * the record exists, the operation was applied earlier.
    */
   claim<C extends Pick<Transaction, 'compare' | 'then'>>(
-    { oh, exp, signers }: OperationOnce,
+    { oh, exp, signers, adminsUnchanged }: OperationOnce,
     change: C,
   ): C & { readonly readOtherwise: string } {
     const { barrier, clock } = this.#options;
@@ -50,7 +52,7 @@ export class OperationLedger {
     const unclaimed: Compare = { key: put.key, field: 'create', is: '=', revision: 0 };
     return {
       ...change,
-      compare: [...change.compare, unclaimed],
+      compare: [...change.compare, unclaimed, ...(adminsUnchanged === undefined ? [] : [adminsUnchanged])],
       then: [...change.then, put],
       readOtherwise: put.key,
     };

@@ -7,9 +7,9 @@ import {
   toOperationAction,
   countRequiredSignatures,
   verifyOperations,
-  type CheckedOperation,
   type EnvelopeKeys,
   type OperationActionName,
+  type OperationOnce,
   type Permitted,
 } from '@letterlock/core';
 import { operationsRequest, ProblemError, readClaims, type OperationArguments } from '@letterlock/protocol';
@@ -22,7 +22,7 @@ interface OperationContext<N extends OperationActionName> {
   readonly unsealed: UnsealedServices;
   readonly permission: Permitted<N>;
   readonly args: OperationArguments<N>;
-  readonly once: Pick<CheckedOperation, 'oh' | 'exp' | 'signers'>;
+  readonly once: OperationOnce;
 }
 /** Applies one signed admin operation, such as adding a grant, after the permission check has passed. */
 type OperationHandler<N extends OperationActionName> = (context: OperationContext<N>) => Promise<unknown>;
@@ -115,6 +115,7 @@ async function applySigned(
   const unsealed = requireUnsealed(services);
   const { configuration } = services.installation;
   const threshold = configuration?.k ?? 1;
+  const adminsUnchanged = services.installation.requireAdminsUnchanged();
   const verified = await verifyOperations(ops, {
     admins: new Map([...services.installation.admins()].map(([id, { verifyingKey }]) => [id, verifyingKey])),
     inst: unsealed.inst,
@@ -135,5 +136,7 @@ async function applySigned(
   // The compiler cannot infer that the handler, the permission and the arguments belong to the same operation.
   const apply = handlers[action.act] as OperationHandler<OperationActionName>;
   const args = operation.args as OperationArguments<OperationActionName>;
-  return ok(toResponseBody(await apply({ services, unsealed, permission, args, once: { oh, exp, signers } })));
+  // A seal must not fail because another replica has just sealed or changed the admins, so it checks its signer itself.
+  const once = { oh, exp, signers, ...(action.act === 'seal' ? {} : { adminsUnchanged }) };
+  return ok(toResponseBody(await apply({ services, unsealed, permission, args, once })));
 }

@@ -30,15 +30,18 @@ export const sealEndpoints = {
     const holders = combineDirectories(createAdminDirectory(installation.admins()), unsealers.directory);
     const proven = await authenticate(exchange, undefined, routes.unsealStatus.authentication, holders);
     const context = createPolicyContext(services);
+    const acked = await installation.acknowledgedAdmins();
+    const ckpt = await installation.lastCheckpoint();
+    const token = await installation.attestation();
     const status = proven.caller.isAdmin
       ? {
           ...installation.unsealStatus(permit({ act: 'unseal.status' }, proven, context).caller.id),
           ...(await unsealers.describe()),
         }
-      : await unsealers.status(permit<'quorum.status'>({ act: 'quorum.status' }, proven, context));
-    const acked = await installation.acknowledgedAdmins();
-    const ckpt = await installation.lastCheckpoint();
-    const token = await installation.attestation();
+      : await unsealers.status(
+          permit<'quorum.status'>({ act: 'quorum.status' }, proven, context),
+          exchange.received.channel.exporter,
+        );
     return ok({
       ...status,
       ...(acked === undefined ? {} : { acked }),

@@ -73,6 +73,8 @@ export async function fetchNextKeys(
   using owned = new DisposableStack();
   const askForChange: CallPeer = (request) => ask({ ...request, change: change.id });
   const kek = owned.use(await askPeerForKek(askForChange, own.attestor, own.boot, expected));
+  // This replica may have approved a newer change during the call. It then has the only copy of that change's keys.
+  if (snapshot.opened.barrier.next !== undefined) return;
   const keyring = openKeyring({ configuration, kek, record: decodeBase64url(change.keyring) });
   owned.move();
   snapshot.opened.barrier.holdNext({ change: change.id, seal, keyring, kek, since: clock.monotonicSeconds() });

@@ -274,6 +274,33 @@ describe('a pending change', () => {
     expect(await readQuorumStatus(restarted)).toMatchObject({ gen: 1, change: { held: false } });
   });
 
+  test('cannot be destroyed by a seal from the admin whom it removes', async () => {
+    const { world, first } = await QuorumWorld.create();
+    const lagging = await world.startUnsealed([anna, ben]);
+    await world.propose(first);
+    await expect(first.seal(ben)).rejects.toMatchObject(refusal('denied', 'admin_removed'));
+    for (const admin of [anna, carla, dora]) await checkNextShare(first, admin);
+    await world.tick(first);
+    await expect(lagging.seal(ben)).rejects.toMatchObject(refusal('denied', 'admin_removed'));
+    await world.tick(first);
+    expect([first.installation.state, listAdmins(first)]).toEqual(['unsealed', newAdmins]);
+  });
+
+  test('retains the keys of a replacement that was approved while the earlier keys were being fetched', async () => {
+    const { world, first } = await QuorumWorld.create();
+    const second = await world.startUnsealed([anna, ben]);
+    await world.propose(first);
+    const { id: replaces } = (await readQuorumStatus(first)).change!;
+    await second.installation.quorum.advance([
+      async (request) => {
+        const response = await callPeer(second, first)(request);
+        await world.propose(second, { k: 3, replaces });
+        return response;
+      },
+    ]);
+    expect((await readQuorumStatus(second)).change).toMatchObject({ k: 3, held: true });
+  });
+
   test('survives the loss of the replica that started it', async () => {
     const { world, first } = await QuorumWorld.create();
     const second = await world.startUnsealed([anna, ben]);
@@ -357,6 +384,19 @@ describe('the other replicas', () => {
     await missed.installation.unsealByPeer(callPeer(missed, first));
     await write(missed, 'test/after', 2);
     expect(await read(first, 'test/after')).toBe(2);
+  });
+
+  test('apply no operation that was verified against the previous admins, even before the old key is retired', async () => {
+    const { world, first } = await QuorumWorld.create();
+    const lagging = await world.startUnsealed([anna, ben]);
+    await world.propose(first);
+    for (const admin of [anna, carla, dora]) await checkNextShare(first, admin);
+    await world.tick(first);
+    const { permitted, operation } = await lagging.permitted('peer_unseal.set', { mode: 'off' }, ben);
+    const once = { ...operation, adminsUnchanged: lagging.installation.requireAdminsUnchanged() };
+    await expect(lagging.installation.setPeerUnseal(permitted, 'off', once)).rejects.toMatchObject({
+      code: 'unavailable',
+    });
   });
 
   test('learn the new admins while they are sealed', async () => {

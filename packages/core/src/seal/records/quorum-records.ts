@@ -58,5 +58,5 @@ export const rotationRecord = object({
 });
 export type RotationRecord = ReturnType<typeof rotationRecord>;
 
-/** The display names of the admins since the last change. Before that, the names come from the configuration. */
+/** The admins since the last change, with their display names. Before any change, the names come from the configuration. */
 export const namesRecord = object({ names, v: integer(1, 1) });

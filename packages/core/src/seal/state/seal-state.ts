@@ -289,7 +289,8 @@ export class SealState<Session extends Disposable = Disposable> {
       this.#drop();
       return { epoch };
     } catch (error) {
-      if (isProblemError(error) && error.reason === appliedReason) await this.trail.refuse(facts, error);
+      const isRefused = isProblemError(error) && (error.reason === appliedReason || error.code === 'denied');
+      if (isRefused) await this.trail.refuse(facts, error);
       else {
         this.trail.hold({ ...facts, reason: 'sealed_without_record' });
         this.noteDeliberateSeal(undefined);

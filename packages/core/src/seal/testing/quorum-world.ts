@@ -206,8 +206,12 @@ export async function checkNextShare(replica: SealWorld, admin: TestAdmin): Prom
   await replica.installation.quorum.check(permitHolder('quorum.check', admin), request);
 }
 
-export function readUnsealerStatus(replica: SealWorld, unsealer = robot): Promise<UnsealStatusResponse> {
-  return replica.installation.unsealers.status(permitHolder('quorum.status', unsealer));
+export function readUnsealerStatus(
+  replica: SealWorld,
+  unsealer = robot,
+  connection = 'first',
+): Promise<UnsealStatusResponse> {
+  return replica.installation.unsealers.status(permitHolder('quorum.status', unsealer), connection);
 }
 
 /**

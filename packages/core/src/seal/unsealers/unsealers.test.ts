@@ -159,14 +159,16 @@ describe('after a deliberate seal', () => {
     expect([stale.installation.state, epoch, adminsAt]).toEqual(['unsealed', undefined, undefined]);
   });
 
-  test('the hold counts as stored only when the unsealer asks again', async () => {
+  test('the hold counts as stored only when the unsealer asks again on the same connection', async () => {
     const { world, first } = await createWithUnsealer();
     const describeUnsealer = async () => (await first.installation.unsealers.describe()).unsealers![0];
     await readUnsealerStatus(first);
     await first.seal();
     await readUnsealerStatus(first);
     expect(await describeUnsealer()).not.toHaveProperty('holds');
-    await readUnsealerStatus(first);
+    await readUnsealerStatus(first, robot, 'second');
+    expect(await describeUnsealer()).not.toHaveProperty('holds');
+    await readUnsealerStatus(first, robot, 'second');
     world.clock.advance(3);
     expect(await describeUnsealer()).toMatchObject({ holds: true, seen: 3 });
   });

@@ -45,9 +45,11 @@ import { findHold, unsealByUnsealer } from './unseal-by-unsealer.ts';
 interface Visit {
   /** The time of the request, in monotonic seconds. */
   readonly at: number;
+  /** Identifies the connection of the request. */
+  readonly connection: string | undefined;
   /** The hold in the response. */
   readonly sent: string | undefined;
-  /** The hold in the response before that one. The unsealer has stored this hold, or it would not have asked again. */
+  /** The hold in the response before that one. The unsealer has stored this hold, or it would not have asked again on the same connection. */
   readonly confirmed: string | undefined;
 }
 
@@ -118,15 +120,22 @@ export class Unsealers {
   }
 
   /**
-   * Returns the data that an unsealer needs to verify this server and submit its share.
+   * Returns the data that an unsealer needs to verify this server and submit its share. The caller must send the result
+   * without any further step that can fail, because the unsealer's next request counts as having received it.
+   * @param connection - Identifies the request's connection. An unsealer that misses a response opens a new one.
    * @throws 'denied' if the caller is no longer an unsealer, 'unavailable'
    */
-  async status({ caller: { id } }: Permitted<'quorum.status'>): Promise<UnsealStatusResponse> {
+  async status(
+    { caller: { id } }: Permitted<'quorum.status'>,
+    connection: string | undefined,
+  ): Promise<UnsealStatusResponse> {
     const { entries, fields } = await this.#read();
     const entry = entries.find((each) => each.id === id);
     if (entry === undefined) throw new ProblemError('denied', { reason: 'init_cert' });
     const at = this.#options.clock.monotonicSeconds();
-    this.#visits.set(id, { at, sent: describeHold(fields.hold), confirmed: this.#visits.get(id)?.sent });
+    const before = this.#visits.get(id);
+    const confirmed = connection !== undefined && before?.connection === connection ? before.sent : before?.confirmed;
+    this.#visits.set(id, { at, connection, sent: describeHold(fields.hold), confirmed });
     const status = buildUnsealStatus(this.#state, { share: entry.share, x: 1 }, this.#options);
     return { ...status, ...fields, k: 1 };
   }
