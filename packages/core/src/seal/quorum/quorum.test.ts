@@ -94,7 +94,17 @@ describe('a change of the admins', () => {
     await world.complete([first]);
     await first.installation.quorum.finishRotation(2);
     const acts = (await first.auditRecords()).map(({ act }) => act.replace('quorum.', ''));
-    expect(acts).toEqual(['init', 'change', 'check', 'check', 'check', 'commit', 'retire', 'finish']);
+    expect(acts).toEqual([
+      'init',
+      'change',
+      'audit.arguments',
+      'check',
+      'check',
+      'check',
+      'commit',
+      'retire',
+      'finish',
+    ]);
   });
 
   test('reports the rotation of the other keys as due only once the previous record key is retired', async () => {
