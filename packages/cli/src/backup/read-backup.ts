@@ -71,7 +71,7 @@ export async function openBackup(
 
 /** Runs a check of a file that the user named, and turns a refusal into an error with advice. */
 export async function explainRefusal<T>(path: string, check: () => Promise<T>): Promise<T> {
-  const failed = `Cannot use the backup ${formatSafePath(path)}`;
+  const failed = `Cannot use ${formatSafePath(path)} as a backup`;
   try {
     if (!statSync(path).isFile())
       throw createUsageError(`${failed}: it is not a regular file`, 'name a file, because it is read several times');

@@ -76,3 +76,11 @@ describe('version', () => {
     expect(version).toBe(declared);
   });
 });
+
+test('a subcommand receives the options that its group also defines', async () => {
+  const words = ['backup', 'fetch', '--out', 'a.backup', '--context', 'prod'];
+  let received: object | undefined;
+  const program = await buildProgram(new Set(words), async (_, parser) => void (received = parser.opts()));
+  await program.parseAsync(words, { from: 'user' });
+  expect(received).toEqual({ out: 'a.backup', context: 'prod' });
+});

@@ -114,11 +114,23 @@ async function loadCommand(program: Parser, parser: Parser, entry: CommandEntry,
       command.run(context, { ...input, options: readListOptions(context, command, input.options) }),
   };
   parser.action(() => {
+    if (parser.parent !== program) takeOptionsFromGroup(parser);
     // An argument can be the name of another command, and that command's formats are then among the choices too.
     if (!formats.includes(program.opts<{ output?: string }>().output ?? 'table'))
       throw createUsageError(`Cannot use --output: expected one of ${formats.join(', ')}`, 'see --help');
     return run(withLists, parser);
   });
+}
+
+/**
+ * Gives a subcommand the options that its group has parsed. A group that is also a command, such as `backup`, consumes
+ * its own options even when they follow the name of a subcommand.
+ */
+function takeOptionsFromGroup(parser: Parser): void {
+  for (const option of parser.options) {
+    const value: unknown = parser.parent?.getOptionValue(option.attributeName());
+    if (value !== undefined) parser.setOptionValue(option.attributeName(), value);
+  }
 }
 
 /**

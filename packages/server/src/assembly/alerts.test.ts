@@ -394,7 +394,7 @@ describe('the alerts fire for', () => {
     expect(listFiring(scrapes)).toContain('LetterlockUninitialised');
     expect(listFiring(scrapes)).not.toContain('LetterlockBackupTooOld');
 
-    await initialise(server, 2);
+    await initialise(server, 1);
     const store = new EtcdStore({
       endpoints: [member.endpoint],
       credentials: member.credentials,
