@@ -453,7 +453,10 @@ describe('an unsealed replica', () => {
       await expect(ask(a, b, request)).rejects.toMatchObject({ reason: 'peer_image' });
       const { permitted, operation } = await a.permitted('images.set', { images: [listed] });
       await a.installation.setBootImages(permitted, [listed], operation);
-      expect((await a.auditRecords()).at(-1)).toMatchObject({ act: 'images.set', outcome: 'ok' });
+      expect((await a.auditRecords()).slice(-2)).toMatchObject([
+        { act: 'images.set', outcome: 'ok' },
+        { act: 'audit.arguments', obj: `images.set {"images":["${listed}"]}` },
+      ]);
       await expect(ask(a, b, request)).resolves.toBeDefined();
     });
 

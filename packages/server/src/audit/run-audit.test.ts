@@ -72,6 +72,7 @@ describe('audit sinks of a server', () => {
       'identity.put',
       'identity.register',
       'grant.put',
+      'audit.arguments',
       'wrap.store',
       'seal',
       'checkpoint',
@@ -79,7 +80,7 @@ describe('audit sinks of a server', () => {
       'unseal',
       'checkpoint',
     ]);
-    expect(verify(lines, server)).toMatchObject({ findings: [], records: 10, checkpoints: 2, uncovered: 0 });
+    expect(verify(lines, server)).toMatchObject({ findings: [], records: 11, checkpoints: 2, uncovered: 0 });
     const changed = lines.with(6, lines[6]!.replace('"outcome":"ok"', '"outcome":"on"'));
     expect(verify(changed, server).findings).toMatchObject([{ kind: 'changed' }]);
   });
@@ -136,7 +137,7 @@ describe('audit sinks of a server', () => {
     status = 200;
     await until('{"status":"ready"}');
     await server.close();
-    expect(verify(lines, server)).toMatchObject({ findings: [], records: 7, checkpoints: 1, uncovered: 0 });
+    expect(verify(lines, server)).toMatchObject({ findings: [], records: 8, checkpoints: 1, uncovered: 0 });
   }, 40_000);
 
   test('prevent startup when the file cannot be written', async () => {

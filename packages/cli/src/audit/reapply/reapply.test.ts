@@ -161,7 +161,7 @@ describe('before anything is repeated', () => {
     const position = { fingerprint: server.fingerprint!, afterCheckpoint: backup.checkpoint!.n };
     const changes = showUndoneChanges(context, await readNewerLog(context, files, position));
     expect(changes).toHaveLength(10);
-    expect(context.printed.join('')).toContain(`The identity ${carol.id} was revoked\n`);
+    expect(context.printed.join('')).toContain(`UTC: The identity ${carol.id} was revoked\n`);
   });
 
   test('repeats nothing without confirmation', async () => {

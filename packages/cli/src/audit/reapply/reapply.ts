@@ -165,7 +165,7 @@ function formatReport(
 ): readonly Row[] {
   const rows = changes.flatMap((change): readonly Row[] => {
     const state = getState(change);
-    const text = `${formatTime(change.at)}  ${change.text}${change.isVerified ? '' : ' (unverified)'}`;
+    const text = `${formatTime(change.at)}: ${change.text}${change.isVerified ? '' : ' (unverified)'}`;
     return [
       [state ?? 'undone', text],
       ['', state === undefined ? `repeated by ${change.by}: ${change.command}` : undefined],
