@@ -6,6 +6,7 @@ import { WorkloadAuthorities } from '../ca/index.ts';
 import { EnvelopeWorld } from '../secret-envelopes/testing/envelope-world.ts';
 import type { Store } from '../store/index.ts';
 import { CrashingStore, killed } from '../store/testing/crashing-store.ts';
+import { getGenerationKey } from './binding-keys/binding-key-record.ts';
 import { BindingKeys } from './binding-keys/binding-keys.ts';
 import { RetainedBindings } from './binding-keys/retained-bindings.ts';
 import { EnvelopeKeys } from './envelope-key/envelope-keys.ts';
@@ -54,19 +55,22 @@ describe('rotateStoredKeys()', () => {
     expect(await readGenerations(world)).toEqual([3, 3, undefined, 3]);
   });
 
-  test.each(['before', 'after'] as const)('is finished by another replica after a crash %s any store call', async (when) => {
-    let call = 0;
-    for (let isKilled = true; isKilled; call += 1) {
-      const world = await createWorld();
-      const authorities = await WorkloadAuthorities.open(startReplica(world, world.store));
-      const store = new CrashingStore(world.store, { call, when });
-      isKilled = (await store.run(() => rotateStoredKeys(startReplica(world, store), 2))) === killed;
-      await rotate(world, 2);
-      expect(await readGenerations(world)).toEqual([2, 2, undefined, 2]);
-      expect(await authorities.advance()).toBe('publish');
-    }
-    expect(call).toBeGreaterThan(10);
-  });
+  test.each(['before', 'after'] as const)(
+    'is finished by another replica after a crash %s any store call',
+    async (when) => {
+      let call = 0;
+      for (let isKilled = true; isKilled; call += 1) {
+        const world = await createWorld();
+        const authorities = await WorkloadAuthorities.open(startReplica(world, world.store));
+        const store = new CrashingStore(world.store, { call, when });
+        isKilled = (await store.run(() => rotateStoredKeys(startReplica(world, store), 2))) === killed;
+        await rotate(world, 2);
+        expect(await readGenerations(world)).toEqual([2, 2, undefined, 2]);
+        expect(await authorities.advance()).toBe('publish');
+      }
+      expect(call).toBeGreaterThan(10);
+    },
+  );
 
   test('interrupts neither stored values, nor a write in progress, nor an envelope for the old key', async () => {
     const world = await createWorld();
@@ -78,6 +82,16 @@ describe('rotateStoredKeys()', () => {
     expect(await world.readPassword()).toBe('second');
     await world.write(direct);
     expect(await world.latestVersion()).toBe(3);
+  });
+
+  test.each(names)('rotates the other keys and names the binding %s if its key is corrupt', async (name) => {
+    const world = await createWorld();
+    const key = getGenerationKey(world.barrier, `shop/${name}`, 1);
+    await world.store.transact({ compare: [], then: [{ do: 'put', key, value: new Uint8Array(64) }] });
+    await expect(rotate(world, 2)).rejects.toMatchObject({ detail: expect.stringContaining(`shop/${name}`) });
+    const other = names.find((each) => each !== name)!;
+    expect((await world.keys.findCurrentKey('shop', other))?.generation).toBe(2);
+    expect((await world.envelopeKeys.describe()).older).toHaveLength(1);
   });
 
   test('rotates the other keys and reports the cause if the envelope key has too many generations', async () => {

@@ -5,7 +5,7 @@
  * @mutated
  * @module
  */
-import { integer, object } from '@letterlock/protocol';
+import { integer, object, ProblemError } from '@letterlock/protocol';
 import { retrying, type AuditedStore } from '../audit/index.ts';
 import { scheduleCaReplacement } from '../ca/index.ts';
 import { RecordKind } from '../store/index.ts';
@@ -37,13 +37,19 @@ const starts = new RecordKind<object, ReturnType<typeof start>>('key-rotation', 
  */
 export async function rotateStoredKeys(keys: StoredKeys, gen: number, signal?: AbortSignal): Promise<void> {
   const { ek, revision } = await markStart(keys, gen);
-  await scheduleCaReplacement(keys, gen);
+  // A key that cannot be rotated, for example because its record is corrupt, must not leave the others as they are.
+  const failures: unknown[] = [];
+  const defer = (error: unknown): void => void failures.push(error);
+  await keys.envelopeKeys.rotateIfOlder(ek + 1).catch(defer);
+  await scheduleCaReplacement(keys, gen).catch(defer);
   for await (const binding of keys.retained.names()) {
     signal?.throwIfAborted();
-    await keys.bindingKeys.rotateIfOlder(binding, revision);
+    await keys.bindingKeys.rotateIfOlder(binding, revision).catch((cause: unknown) => {
+      const detail = `Cannot rotate the key of the binding ${binding}`;
+      defer(new ProblemError('internal', { reason: 'binding_key_not_rotated', detail, cause }));
+    });
   }
-  // This step is last, because it may have to wait for admins to retire a generation.
-  await keys.envelopeKeys.rotateIfOlder(ek + 1);
+  if (failures.length > 0) throw failures[0];
 }
 
 function markStart(keys: StoredKeys, gen: number): Promise<{ readonly ek: number; readonly revision: number }> {

@@ -31,7 +31,13 @@ import { StoreFaultInjector } from '../testing/troubled-store.ts';
 jest.setTimeout(120_000);
 
 /** The alerts that are too slow or too costly to trigger in a test. Their metric names and labels are still checked. */
-const notSeen = ['LetterlockAuditBlocked', 'LetterlockAuditSinkSlow', 'LetterlockMemory', 'EtcdSlowDisk'];
+const notSeen = [
+  'LetterlockAuditBlocked',
+  'LetterlockAuditSinkSlow',
+  'LetterlockCaUnusable',
+  'LetterlockMemory',
+  'EtcdSlowDisk',
+];
 /** The tests of the unsealer, in the package `cli`, trigger these alerts and check the unsealer's own metrics. */
 const ofUnsealers = ['LetterlockUnsealerAbsent', 'LetterlockUnsealerHolding', 'LetterlockUnsealerBlocked'];
 const quotaBackendBytes = 33_554_432;

@@ -149,7 +149,12 @@ describe('store space', () => {
     const found = await findUnreadyReasons({
       ...sources,
       draining: new AbortController().signal,
-      installation,
+      installation: {
+        state: installation.state,
+        alarm: installation.alarm,
+        audit: installation.audit,
+        session: undefined,
+      },
       storage: { ...sources.storage, space: () => ({ ...space, isFull }) },
       peers: undefined,
       kubernetes: undefined,
