@@ -29,7 +29,7 @@ const digits = /^\d{1,8}$/;
  * error message may quote the text.
  */
 const extensions =
-  /\.(?:key|pem|crt|cer|cert|der|csr|p8|p12|pfx|jwks?|jws|json|jsonl|ya?ml|toml|env|conf|cfg|ini|txt|md|log|csv|xml|html|wrap|receipt|keyset|sig|pub|asc|gpg|bin|gz|zip|tar|db|so|out|bak|old|sock)$/i;
+  /\.(?:key|pem|crt|cer|cert|der|csr|p8|p12|pfx|jwks?|jws|json|jsonl|ya?ml|toml|env|conf|cfg|ini|txt|md|log|csv|xml|html|wrap|receipt|keyset|sig|pub|asc|gpg|bin|gz|zip|tar|db|so|out|backup|bak|old|sock)$/i;
 /** The maximum number of words in a name that a message may quote. Four or more words could be a passphrase. */
 const maxWordsInName = 3;
 const maxCharacters = 200;
