@@ -242,8 +242,13 @@ describe('WorkloadAuthorities', () => {
     const behind = 30 * 86_400;
     const clock = new FixedClock(nowSeconds - behind);
     const audit = new AuditTrail({ replica: 'AAAAAAAAAA1', barrier, clock });
-    const options = { store, barrier, audit, clock, trustDomain, instanceKey, getSecondsBehind: () => behind };
-    expect(claimsOf(await WorkloadAuthorities.open(options)).exp).toBe(nowSeconds + 7 * 86_400);
+    let reported = 10 * behind;
+    const options = { store, barrier, audit, clock, trustDomain, instanceKey, getSecondsBehind: () => reported };
+    const authorities = await WorkloadAuthorities.open(options);
+    // The bundle that was signed for a wrong time must not stay in use.
+    authorities.bundle();
+    reported = behind;
+    expect(claimsOf(authorities).exp).toBe(nowSeconds + 7 * 86_400);
   });
 
   test.each([

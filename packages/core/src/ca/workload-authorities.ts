@@ -138,7 +138,9 @@ export class WorkloadAuthorities implements Disposable {
     const state = this.#state;
     // The leader publishes the bundle for all agents, so a leader whose clock is behind must not sign an expired one.
     const iat = this.#options.clock.nowSeconds() + (this.#options.getSecondsBehind?.() ?? 0);
-    const isFresh = this.#bundle?.seq === state.seq && iat - this.#bundle.signedAt < workloadLifetimes.bundle / 2;
+    // The age is negative if the bundle was signed before a clock was corrected.
+    const isFresh =
+      this.#bundle?.seq === state.seq && Math.abs(iat - this.#bundle.signedAt) < workloadLifetimes.bundle / 2;
     if (this.#bundle === undefined || !isFresh) {
       const jws = signBundle(this.#options.instanceKey, {
         certs: listTrusted(state).map(({ der }) => encodeBase64url(der)),

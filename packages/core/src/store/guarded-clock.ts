@@ -128,13 +128,18 @@ export class GuardedClock implements Clock {
    * three replicas, the result is always false, because nothing shows which of two clocks is wrong.
    */
   isOutvoted(seconds: number): boolean {
+    return Math.abs(this.measureAheadOfMajority()) > seconds;
+  }
+
+  /** Returns by how many seconds this clock is ahead of the time on which most replicas agree, or 0 if there is none. */
+  measureAheadOfMajority(): number {
     const now = this.monotonicSeconds();
     const votes = [...this.#others]
       .filter(([name, { seenAt }]) => name !== checkpointSource && now - seenAt < silentSeconds)
       .map(([, { aheadSeconds }]) => aheadSeconds);
     const countNear = (vote: number): number =>
       votes.filter((each) => Math.abs(each - vote) <= toleratedSeconds).length;
-    return votes.some((vote) => Math.abs(vote) > seconds && countNear(vote) > (votes.length + 1) / 2);
+    return votes.find((vote) => countNear(vote) > (votes.length + 1) / 2) ?? 0;
   }
 
   /**

@@ -112,7 +112,8 @@ export class SessionCas implements Disposable {
   async #open(): Promise<undefined> {
     const { keys, store, clock, log, trustDomain, times } = this.#options;
     const { barrier, audit, instanceKey } = keys;
-    const getSecondsBehind = (): number => Math.max(0, -(clock.doubt?.aheadSeconds ?? 0));
+    // Only a majority counts. One replica that is years ahead must not make the others sign bundles that last as long.
+    const getSecondsBehind = (): number => Math.max(0, -clock.measureAheadOfMajority());
     const options = { store, barrier, audit, clock, trustDomain, instanceKey, times, getSecondsBehind };
     const found = await WorkloadAuthorities.open(options);
     // The service was sealed while the CAs were loading, so discard their keys.
