@@ -49,7 +49,10 @@ async function install(own: Partial<AttestedBoot> = buildPod(3)) {
     },
     async describe() {
       const { permitted } = await world.permitted('seal', {});
-      return releases.describe({ ...permitted, action: { act: 'release.list' } });
+      return releases.describe({
+        ...permitted,
+        action: { act: 'release.list' },
+      } as unknown as Permitted<'release.list'>);
     },
     policy: () => readReleasePolicy(store, barrier),
     /** Asks for the KEK as a new replica. Returns `unsealed`, or the reason for the refusal. */
