@@ -25,15 +25,8 @@ import { shop } from './teardown.ts';
 
 const releaseKey = generateSigningKey();
 const deployment = 'deployment/letterlock-unsealer';
-const programs = [
-  'kubelet',
-  'kube-scheduler',
-  'kube-controller-manager',
-  'kube-apiserver',
-  'etcd',
-  'kube-proxy',
-  'coredns',
-] as const;
+const storage = ['etcd', 'kube-apiserver'] as const;
+const clients = ['kubelet', 'kube-scheduler', 'kube-controller-manager', 'kube-proxy', 'coredns'] as const;
 
 /** Runs `kubectl letterlock` with a person's key and home folder, and returns standard output and standard error. */
 function runAs(world: World, name: string, words: string, options: { status?: number; input?: string } = {}): string {
@@ -167,7 +160,7 @@ export const steps: readonly Step[] = [
       const ids = world
         .kubectl('get pods -A --field-selector=status.phase=Running -o jsonpath={..containerID}')
         .split(' ');
-      for (const program of programs) world.stop(program);
+      for (const program of [...clients, ...storage]) world.stop(program);
       const killed = ids.filter((id) => {
         try {
           world.killContainer(id);
@@ -178,7 +171,9 @@ export const steps: readonly Step[] = [
         }
       });
       const start = Date.now();
-      await Promise.all(programs.toReversed().map((program) => world.start(program)));
+      // The other programs exit if the API server is not ready when they start, and the harness does not restart them.
+      await Promise.all(storage.map((program) => world.start(program)));
+      for (const program of clients) await world.start(program);
       await startReader(world, 'after-cold-start', 'second');
       world.note(
         `a new pod had the secret ${formatSince(start)} after the start; ${killed.length} containers were killed`,

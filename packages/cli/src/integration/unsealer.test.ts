@@ -12,7 +12,7 @@ import type { Context } from '../program/context.ts';
 import { certify, startDurableService, type DurableService } from '../testing/durable-service.ts';
 import { runCli, splitCommandLine, startCli } from '../testing/run-cli.ts';
 import { cardInstallMilliseconds, createSoftCards } from '../testing/soft-cards.ts';
-import { chooseVerification, type VerificationFlags } from '../unsealer/choose-verification.ts';
+import { chooseVerification } from '../unsealer/choose-verification.ts';
 import { openStateFile, type StateStore } from '../unsealer/state-store.ts';
 import { serveStatus, UnsealerStatus } from '../unsealer/status-endpoint.ts';
 import { Unsealer, type PollReport } from '../unsealer/unsealer.ts';
@@ -34,7 +34,7 @@ function restartUnsealer(fingerprint?: string): void {
   const { address, replicaIdentity } = service;
   const context = { now: () => Math.floor(Date.now() / 1000), signal: new AbortController().signal };
   const fail = (): Promise<never> => Promise.reject(new Error('The disk is broken'));
-  const verify = chooseVerification(context as Context, { trustBoot: [replicaIdentity] } as VerificationFlags);
+  const verify = chooseVerification(context as Context, { trustBoot: [replicaIdentity] });
   attested = [];
   unsealer = new Unsealer({
     ...context,

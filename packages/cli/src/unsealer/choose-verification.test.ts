@@ -1,6 +1,6 @@
 import { describe, expect, test } from '@jest/globals';
 import type { Context } from '../program/context.ts';
-import { chooseVerification, type VerificationFlags } from './choose-verification.ts';
+import { chooseVerification } from './choose-verification.ts';
 
 const fingerprint = 'A'.repeat(43);
 const image = [`sha256:${'0a'.repeat(32)}`];
@@ -14,6 +14,6 @@ describe('chooseVerification()', () => {
     { name: 'a lowest number without a key', flags: { image, minRelease: '3' }, expected: 'no release key' },
     { name: 'images without access to a cluster', flags: { image }, expected: 'neither a kubeconfig' },
   ])('refuses $name', ({ flags, expected }) => {
-    expect(() => chooseVerification({ environment: {} } as Context, flags as VerificationFlags)).toThrow(expected);
+    expect(() => chooseVerification({ environment: {} } as Context, flags)).toThrow(expected);
   });
 });

@@ -34,7 +34,7 @@ export const verificationOptions = {
   '--trust-boot <fingerprint...>':
     'outside Kubernetes: unseal servers that have one of these static identities (long-lived replica keys)',
 } as const satisfies OptionSpecs;
-export type VerificationFlags = OptionValues<typeof verificationOptions>;
+type VerificationFlags = Partial<OptionValues<typeof verificationOptions>>;
 
 /**
  * Checks the options, and returns the function that verifies a server. The cluster is not contacted yet.
