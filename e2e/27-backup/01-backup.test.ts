@@ -199,12 +199,14 @@ export const steps: readonly Step[] = [
       noteSince(world, startedAt, 'a new pod reads the canary');
       assert.deepEqual(await exited, [0, null], output);
       for (const line of output.trimEnd().split('\n')) world.note(line);
-      assert.match(output, /^repeated +1 /m);
+      assert.match(output, /^repeated +1 of/m);
       assert.doesNotMatch(await runGrant(world, 'list'), /leaver/);
-      await waitForReaders(world, 'canary', 1);
       run(world, 'backup verify saved.backup --key backup.key');
       const words = 'get statefulset letterlock-server --show-managed-fields -o json';
       assert.doesNotMatch(world.kubectl(`${namespaceFlag} ${words}`), /letterlock-restore/);
+      // The running agent holds version 2 and never goes back, so version 3 is the first that it accepts.
+      await writePassword(world, 'version-2-again');
+      await waitForReaders(world, 'newer', 1);
       await writePassword(world, 'after-restore');
       await waitForReaders(world, 'after-restore', 1);
     },

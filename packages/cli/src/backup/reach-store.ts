@@ -185,7 +185,7 @@ function findDirectly(
     );
   const credentials = hasTls ? readTls(caFile, certFile, keyFile) : undefined;
   return {
-    name: `the etcd at ${endpoints.join(', ')}`,
+    name: `the prefix ${prefix} of the etcd at ${endpoints.join(', ')}`,
     connect: () => connectToFirst(endpoints, (url) => probe({ endpoints: [url], credentials, prefix }, signal)),
   };
 }

@@ -29,6 +29,7 @@ export function describeRestore(
     '- One-time secrets that were opened can be opened once more, and destroyed versions exist again.',
     '- Secrets, versions and identities that were added are gone.',
     ...describeAdmins(backup.installation, present, formatAdmin),
+    'Running pods keep any newer version that they hold, and ignore new versions up to its number. Recreate those pods.',
     'Bindings that are missing keep their values until you apply them again.',
     '',
   ];

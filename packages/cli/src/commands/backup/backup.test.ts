@@ -187,6 +187,14 @@ describe('letterlock restore', () => {
     expect(await get(store)).toBe('canary');
   });
 
+  test('leaves installations under longer prefixes alone if the prefix is given too short', async () => {
+    const nested = new EtcdStore({ endpoints: [etcd.endpoint], credentials: undefined, prefix: 'shared/prod/' });
+    opened.push(nested);
+    await put(nested, 'another installation');
+    expect(await restore('a.backup', { etcdPrefix: 'shared/' }, own.fingerprint)).toMatch(/prefix shared\/ .*is empty/);
+    expect(await get(nested)).toBe('another installation');
+  });
+
   test('saves a store that has lost its seal configuration', async () => {
     await own.store.transact({ compare: [], then: [{ do: 'delete', key: 'sys/seal' }] });
     expect(await restore('a.backup', { saveTo: home.path('saved.backup') }, own.fingerprint)).toMatch(/^0 /);

@@ -123,7 +123,10 @@ export const restoreCommand = defineCommand({
       ['restored', `${backup.records} records`],
       ['saved', saved],
       ['retained', retainedVolumes.map((name) => `PersistentVolume ${name}`)],
-      ['repeated', repeats && `${repeats.repeated} changes${repeats.failed > 0 ? `; ${repeats.failed} failed` : ''}`],
+      [
+        'repeated',
+        repeats && `${repeats.repeated} of the changes${repeats.failed > 0 ? `; ${repeats.failed} failed` : ''}`,
+      ],
       ['next', next],
     ]);
   },
