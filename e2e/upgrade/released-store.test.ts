@@ -1,5 +1,5 @@
 /**
- * Checks that a store of each release opens, changes its admins, and is backed up and restored whole. Each `format-*`
+ * Checks that a store of each release opens, changes its admins, and is backed up and restored whole. Each `released-*`
  * folder holds an etcd snapshot and the private keys of its identities. The commit in the table below created them for
  * this test, and they protect nothing else. Add a folder with the same contents for each release.
  * @module
@@ -14,9 +14,9 @@ import { buildMilliseconds } from '@letterlock/server/testing';
 import { ReleasedStore } from './released-store.ts';
 
 const releases = [
-  { commit: '82299df', folder: 'format-1', held: {} },
+  { commit: '82299df', folder: 'released-82299df', held: {} },
   // The bindings `kept` and `outside` have `keyHeldBy: Pod` and `Reader`. `orders-db` and `kept` have the policy Purge.
-  { commit: '2488e399', folder: 'format-2', held: { kept: 'held by a keeper', outside: 'held by a reader' } },
+  { commit: '2488e399', folder: 'released-2488e399', held: { kept: 'held by a keeper', outside: 'held by a reader' } },
 ] as const;
 
 /** Returns every record of a store, except the two in which a restore describes itself. */
