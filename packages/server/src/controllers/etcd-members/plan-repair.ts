@@ -23,7 +23,7 @@ export interface Observed {
 
 export type RepairStep =
   | { readonly do: 'close' }
-  /** The permit is open, and must be closed as soon as its member has started. */
+  /** The permit has just changed, or is open and must be closed as soon as its member has started. */
   | { readonly do: 'wait' }
   | { readonly do: 'permit'; readonly permit: EtcdPermit; readonly names: readonly string[] }
   | { readonly do: 'remove' | 'promote'; readonly name: string; readonly id: string }

@@ -1,7 +1,13 @@
 /** Repairs a cluster of real etcd processes. The tests run in order, and share the cluster. @module */
 import { setTimeout as pause } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, jest, test } from '@jest/globals';
-import { buildNewClusterPermit, findEmptyVolumeError, listEtcdPodNames, type EtcdPermit } from '@letterlock/protocol';
+import {
+  buildClosedPermit,
+  buildNewClusterPermit,
+  findEmptyVolumeError,
+  listEtcdPodNames,
+  type EtcdPermit,
+} from '@letterlock/protocol';
 import { contentTypes } from '../../kube/api-client.ts';
 import { getField } from '../../kube/kubernetes-object.ts';
 import { FakeApi } from '../../kube/testing/fake-api.ts';
@@ -97,6 +103,27 @@ describe('the bundled etcd', () => {
     expect(await repairAll()).toEqual(['remove', 'add', 'permit', 'close', 'promote']);
     expect(await readId()).not.toBe(before);
     expect(await readCanary(2)).toBe('alive');
+  });
+
+  test('does not remove a member that another replica replaced after the permit was read', async () => {
+    using members = openMemberList(peers[0]!.endpoint, undefined);
+    const closed = await readPermit();
+    const message = `"error":"error setting up initial cluster: ${closed.members}"`;
+    const stalePod = {
+      metadata: { name: peers[2]!.name },
+      status: { containerStatuses: [{ state: { terminated: { message } } }] },
+    };
+    const pods = '/api/v1/namespaces/ns/pods';
+    const listPods = api.responses.get(pods)!;
+    api.responses.set(pods, () => ({ items: [stalePod] }));
+    const remove = jest.fn(async () => {});
+    const read = async () => {
+      await writePermit(buildClosedPermit('later'));
+      return members.read();
+    };
+    await repairOnce({ api, namespace: 'ns', peers, members: { ...members, read, remove } });
+    api.responses.set(pods, listPods);
+    expect(remove).not.toHaveBeenCalled();
   });
 
   test('forms no cluster from two empty members, which say what to do', async () => {

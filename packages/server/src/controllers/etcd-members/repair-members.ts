@@ -50,13 +50,15 @@ export async function repairOnce({ api, namespace, peers, members }: RepairOptio
   const permit = stored === undefined ? undefined : ((getField(stored, 'data') ?? {}) as Partial<EtcdPermit>);
   const step = planRepair({ peers, permit, listed, emptyErrors: await readEmptyErrors(api, namespace) });
   if (step === undefined || step.do === 'wait') return step;
+  const resourceVersion = getField(stored, 'metadata', 'resourceVersion');
+  if (step.do === 'remove') {
+    // If the permit has changed, another replica may have replaced the member, and the listed ID may now have data.
+    const current = await ignoreStatus(api.send({ method: 'GET', path }), 404);
+    if (getField(current, 'metadata', 'resourceVersion') !== resourceVersion) return { do: 'wait' };
+  }
   if (step.do === 'close' || step.do === 'permit') {
     const data = step.do === 'close' ? buildClosedPermit(randomIdentifier()) : step.permit;
-    const metadata = {
-      name: etcdPermitName,
-      namespace,
-      resourceVersion: getField(stored, 'metadata', 'resourceVersion'),
-    };
+    const metadata = { name: etcdPermitName, namespace, resourceVersion };
     await api.send({
       method: 'PATCH',
       path,
