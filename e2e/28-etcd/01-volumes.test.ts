@@ -1,4 +1,5 @@
 /** Takes one, two and all volumes away from the bundled etcd, and checks that a canary secret survives. @module */
+import { buildNewClusterPermit, listEtcdPeers } from '@letterlock/protocol';
 import {
   checkShares,
   createDurableValues,
@@ -131,11 +132,16 @@ export const steps: readonly Step[] = [
     },
   },
   {
-    title: 'uninstalling and installing again forms a new cluster',
+    title: 'installing again over old claims forms a new cluster only when an operator permits it',
     seconds: 240,
     async run(world) {
       helmUninstall(world, serviceNamespace);
       helm(world, 'install --take-ownership', withValues(world, {}));
+      await waitForDoctor(world, 1, /^FAIL +etcd members: every volume is empty/m);
+      const { state, members: peers } = buildNewClusterPermit(listEtcdPeers(members.length, serviceNamespace), '');
+      const patch = JSON.stringify({ data: { state, members: peers } });
+      world.kubectl(`${namespaceFlag} patch configmap letterlock-etcd-permit --type merge -p ${patch}`);
+      world.kubectl(`${namespaceFlag} delete pod ${etcdPods}`);
       await waitForMembers(world, 120);
     },
   },

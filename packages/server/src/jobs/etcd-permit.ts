@@ -10,9 +10,12 @@ import {
 import { buildApiPath, ignoreStatus, type ApiClient } from '../kube/api-client.ts';
 import { getField } from '../kube/kubernetes-object.ts';
 
+/** Timestamps are whole seconds from any API server, so a StatefulSet's own claim can seem one second older than it. */
+const clockSkewMilliseconds = 1000;
+
 /**
  * Creates the permit for an installation that has no etcd certificates yet. An existing permit shows that a cluster has
- * run here before, and is left as it is.
+ * run here before, and is left as it is. The permit is closed if a volume claim is older than etcd's StatefulSet.
  * @throws ApiError if a Kubernetes API call fails.
  */
 export async function createFirstPermit(api: ApiClient, namespace: string, memberCount: number): Promise<void> {
@@ -30,11 +33,10 @@ export async function createFirstPermit(api: ApiClient, namespace: string, membe
     peers.map(({ name }) => readCreation('v1', 'persistentvolumeclaims', `data-${name}`)),
   );
   const installed = await readCreation('apps/v1', 'statefulsets', bundledEtcdName);
-  const oldClaims = claims.filter((created) => created < installed).length;
-  // If an earlier installation left only some of its volumes, the new members must not form a cluster without them. If
-  // it left all of them, they are either all unused, or their members have data and ignore the permit.
-  const isPartlyLeft = oldClaims > 0 && oldClaims < peers.length;
-  const data = isPartlyLeft ? buildClosedPermit(randomIdentifier()) : buildNewClusterPermit(peers, randomIdentifier());
+  // Any older claim may hold data, and empty members would form a quorum without it. Members with data ignore the permit.
+  // A missing StatefulSet counts as newer than every claim, which is true because the claims were read first.
+  const hasOldClaim = claims.some((created) => created < installed - clockSkewMilliseconds);
+  const data = hasOldClaim ? buildClosedPermit(randomIdentifier()) : buildNewClusterPermit(peers, randomIdentifier());
   const path = buildApiPath({ apiVersion: 'v1', resource: 'configmaps', namespace });
   const body = { apiVersion: 'v1', kind: 'ConfigMap', metadata: { name: etcdPermitName }, data };
   await ignoreStatus(api.send({ method: 'POST', path, body }), 409);

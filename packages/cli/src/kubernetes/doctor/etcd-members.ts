@@ -29,7 +29,8 @@ function findPodProblem({ members, hasQuorum, isLost }: EtcdMembers, namespace: 
     .map((member) => `${member.name} ${member.state === 'empty' ? 'has an empty volume' : 'is not ready'}`)
     .join(', ');
   if (broken.every(({ state }) => state === 'empty') && broken.length === members.length) {
-    const fix = 'restore a backup: docs/how-to/runbook.md#etcd-has-lost-all-of-its-volumes';
+    const fix =
+      'restore a backup: docs/how-to/runbook.md#etcd-has-lost-all-of-its-volumes; if there is no data to restore, as in a new installation with existing volume claims, see docs/how-to/runbook.md#start-etcd-without-data';
     return fail(name, 'every volume is empty, and the members wait instead of forming an empty cluster', fix);
   }
   if (isLost) {
