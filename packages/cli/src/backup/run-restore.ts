@@ -68,7 +68,10 @@ export async function runRestore(context: Context, plan: RestorePlan): Promise<R
       await stopServers(cluster, signal);
       if (contents.is === 'lost') {
         output.note('Starting a new etcd cluster.');
-        ({ retainedVolumes } = await startNewEtcdCluster(cluster.kubectl, cluster.service.namespace, { signal }));
+        const onRetained = (volume: string): void =>
+          output.warn(`Retained the PersistentVolume ${volume}, which may hold data that is newer than the backup.`);
+        const { kubectl, service } = cluster;
+        ({ retainedVolumes } = await startNewEtcdCluster(kubectl, service.namespace, { onRetained, signal }));
       }
     }
     using connected = await target.connect();

@@ -19,7 +19,9 @@ function simulate(states: Parameters<typeof buildEtcdObjects>[0], denied?: strin
     const etcd = buildEtcdObjects(changes.includes('delete pod -n') ? states.map(() => 'ready') : states);
     return fakeKubectl({ ...buildHealthyCluster(0), objects: { ...etcd, persistentvolumeclaim: [claim] } })(words);
   };
-  return { changes, start: () => startNewEtcdCluster(kubectl, 'll', { pollMilliseconds: 1 }) };
+  const reported: string[] = [];
+  const onRetained = (volume: string): void => void reported.push(volume);
+  return { changes, reported, start: () => startNewEtcdCluster(kubectl, 'll', { onRetained, pollMilliseconds: 1 }) };
 }
 
 describe('startNewEtcdCluster()', () => {
@@ -34,6 +36,12 @@ describe('startNewEtcdCluster()', () => {
       'permit new',
       'delete pod -n',
     ]);
+  });
+
+  test('reports the retained volume even if the next step fails', async () => {
+    const { reported, start } = simulate(['down', 'empty', 'empty'], 'delete');
+    await expect(start()).rejects.toMatchObject({ exit: 'denied' });
+    expect(reported).toEqual(['old']);
   });
 
   test('deletes nothing if it may not retain the volume', async () => {

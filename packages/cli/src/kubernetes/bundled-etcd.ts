@@ -78,7 +78,12 @@ function classifyPod(pod: Pod | undefined): EtcdMemberState['state'] {
 export async function startNewEtcdCluster(
   kubectl: Kubectl,
   namespace: string,
-  options: { readonly signal?: AbortSignal | undefined; readonly pollMilliseconds?: number } = {},
+  options: {
+    /** Receives each PersistentVolume before its claim is deleted, because a later run cannot find that volume. */
+    readonly onRetained: (volume: string) => void;
+    readonly signal?: AbortSignal | undefined;
+    readonly pollMilliseconds?: number;
+  },
 ): Promise<{ readonly retainedVolumes: readonly string[] }> {
   const found = await readEtcdMembers(kubectl, namespace);
   if (found?.isLost !== true) {
@@ -102,7 +107,9 @@ export async function startNewEtcdCluster(
   for (const { name } of found.members.filter(({ state }) => state !== 'empty')) {
     const volume = await findVolume(kubectl, namespace, name);
     if (volume === undefined) continue;
-    await releaseVolume(kubectl, namespace, name, volume);
+    await retainVolume(kubectl, volume);
+    options.onRetained(volume);
+    await releaseVolume(kubectl, namespace, name);
     await waitUntil(
       `${name} still uses its old volume`,
       async () => (await findVolume(kubectl, namespace, name)) !== volume,
@@ -125,10 +132,14 @@ async function findVolume(kubectl: Kubectl, namespace: string, pod: string): Pro
   return (await read<{ readonly spec: { readonly volumeName?: string } }>(kubectl, words))?.spec.volumeName;
 }
 
-/** Takes a member's volume away without deleting its data. The StatefulSet then gives the member a new volume. */
-async function releaseVolume(kubectl: Kubectl, namespace: string, pod: string, volume: string): Promise<void> {
+/** Makes a volume outlive its claim. */
+async function retainVolume(kubectl: Kubectl, volume: string): Promise<void> {
   const patch = JSON.stringify({ spec: { persistentVolumeReclaimPolicy: 'Retain' } });
   await change(kubectl, ['patch', 'persistentvolume', volume, '--type=merge', `--patch=${patch}`]);
+}
+
+/** Takes a member's volume away. The StatefulSet then gives the member a new volume. */
+async function releaseVolume(kubectl: Kubectl, namespace: string, pod: string): Promise<void> {
   await change(kubectl, ['delete', 'persistentvolumeclaim', `data-${pod}`, '-n', namespace, '--wait=false']);
   await change(kubectl, ['delete', 'pod', pod, '-n', namespace, '--wait=false', '--ignore-not-found']);
 }
