@@ -46,16 +46,16 @@ test('reports the namespaces in which a sweep retained or purged a deleted bindi
 test.each([
   { state: 'stays current', isCurrentLater: true, cleared: 1 },
   { state: 'becomes stale', isCurrentLater: false, cleared: 0 },
-])('clears the deletion notes $cleared times if the cache $state during a sweep', async (row) => {
+])('reports whether a sweep skipped bindings if the cache $state', async (row) => {
   const facts = { isCurrent: true, cleared: 0 };
   const readDeletions = async () => ({ clear: async () => void (facts.cleared += 1) });
   const view = { options: {}, bindings: new Map(), world: { isCurrent: () => facts.isCurrent }, readDeletions };
   const [purge] = createCleanUpTasks(view as unknown as ControllerView, () => undefined);
-  const purgeRetained: UnsealedSources['purgeRetained'] = async ({ exists, deletions }) => {
+  const purgeRetained: UnsealedSources['purgeRetained'] = async ({ exists, hasSkipped, deletions }) => {
     facts.isCurrent = row.isCurrentLater;
     exists('shop', 'orders-db');
     facts.isCurrent = true;
-    await deletions.clear();
+    if (hasSkipped?.() !== true) await deletions.clear();
     return [];
   };
   await purge?.run({ purgeRetained } as UnsealedSources);

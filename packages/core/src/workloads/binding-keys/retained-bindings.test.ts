@@ -183,6 +183,20 @@ describe('a restored store', () => {
     await expect(runFor(1)).resolves.toEqual(['shop/orders-db']);
   });
 
+  test('keeps the pause and the deletion note of bindings that an incomplete sweep skipped', async () => {
+    for (const name of ['seen', 'skipped']) await recordAndDelete({ ...binding, name });
+    await sweep(false);
+    await recordAndDelete({ ...purgedAtOnce, name: 'noted' });
+    world.clock.advance(1000 * hour);
+    await retained.sweep({
+      exists: (_, name) => name !== 'seen',
+      hasSkipped: () => true,
+      deletions: await notes.read(),
+      purge: async () => {},
+    });
+    await expect(sweep(false)).resolves.toEqual(['shop/noted']);
+  });
+
   test('ignores the deletion notes of another cluster, and unreadable notes', async () => {
     await recordAndDelete(purgedAtOnce);
     const [entry] = (await world.store.range({ prefix: 'sys/deleted/', limit: 1 })).entries;

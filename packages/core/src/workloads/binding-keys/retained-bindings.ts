@@ -58,6 +58,8 @@ export interface RetentionSweep {
    * because a sweep eventually destroys the secrets of a missing binding that was once deleted.
    */
   readonly exists: (namespace: string, name: string) => boolean;
+  /** Returns whether `exists` has had to report a binding as existing without knowing, which the sweep then skipped. */
+  readonly hasSkipped?: () => boolean;
   /** The deletions that the servers have seen. A complete sweep clears them. */
   readonly deletions: NotedDeletions;
   /**
@@ -150,7 +152,8 @@ export class RetainedBindings {
    * @returns The purged bindings, as `<namespace>/<name>`.
    * @throws 'unavailable'
    */
-  async sweep({ exists: isThere, deletions, purge, retained, missing }: RetentionSweep): Promise<readonly string[]> {
+  async sweep(sweep: RetentionSweep): Promise<readonly string[]> {
+    const { exists: isThere, hasSkipped, deletions, purge, retained, missing } = sweep;
     const { clock, store, barrier } = this.#options;
     const purged: string[] = [];
     const now = clock.certainSeconds();
@@ -176,6 +179,8 @@ export class RetainedBindings {
         purged.push(`${namespace}/${name}`);
       }
     }
+    // The skipped bindings still need their deletion notes, and the time from which their pause is measured.
+    if (hasSkipped?.() === true) return purged;
     if (isRetaining && Math.abs(now - sweptAt) >= lastSweepEverySeconds)
       await store.transact({ compare: [], then: [lastSweep.put(barrier, { at: now, v: 1 })] });
     await deletions.clear();

@@ -15,8 +15,8 @@ export function createCleanUpTasks(
   /** Purges the secrets of deleted bindings whose retention period has expired. */
   async function purgeRetained(sources: UnsealedSources): Promise<void> {
     if (!world.isCurrent()) return;
-    const noted = await readDeletions();
-    if (noted === undefined) return;
+    const deletions = await readDeletions();
+    if (deletions === undefined) return;
     // The watch on SecretBindings may fail during the purge, and a stale cache cannot prove that a binding is gone.
     // Before each binding is purged, therefore check again that the cache is up to date.
     let isStale = false;
@@ -24,8 +24,6 @@ export function createCleanUpTasks(
       isStale ||= !world.isCurrent();
       return isStale || bindings.get(`${namespace}/${name}`) !== undefined;
     };
-    // A sweep with a stale cache skips bindings, so the next sweep still needs their deletion notes.
-    const deletions = { ...noted, clear: async () => (isStale ? undefined : noted.clear()) };
     const deleted = new Map<string, string>();
     const retained = (namespace: string, name: string, destroyAtSeconds: number): void =>
       void deleted.set(namespace, `${deleted.get(namespace) ?? ''}${name} ${destroyAtSeconds},`);
@@ -40,7 +38,8 @@ export function createCleanUpTasks(
           'Retaining the secrets of a binding that is missing but was not seen being deleted',
         );
     };
-    for (const binding of await sources.purgeRetained({ exists: mayExist, deletions, retained, missing })) {
+    const sweep = { exists: mayExist, hasSkipped: () => isStale, deletions, retained, missing };
+    for (const binding of await sources.purgeRetained(sweep)) {
       options.log.info({ binding }, 'Purged the secrets of a deleted binding');
       // The binding may have been listed and purged between two sweeps.
       retained(binding.split('/')[0]!, binding, 0);
