@@ -100,6 +100,7 @@ function planQuorumChange(
   const added = wanted.admins.filter((id) => !admins.includes(id));
   // With the same members, the change still matters if the service has the master key that the change replaced.
   if (removed.length + added.length === 0 && gen > wanted.gen) return [];
+  if (!change.isVerified) return [change];
   const options = [
     ...added.map((id) => `--add ./${id}.crt`),
     ...removed.map((id) => `--remove ${id}`),

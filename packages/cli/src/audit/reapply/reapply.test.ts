@@ -11,7 +11,10 @@ import { startServer, type RunningServer } from '@letterlock/server/main';
 import { createFakeWorkloads } from '@letterlock/server/testing/workloads';
 import { Output } from '../../terminal/output.ts';
 import { createHome } from '../../testing/run-cli.ts';
+import type { TrailRecord } from './newer-trail.ts';
+import { planRepeats } from './plan-repeats.ts';
 import { readNewerLog, reapplyThrough, showUndoneChanges, type ReapplyOptions } from './reapply.ts';
+import { listUndoneChanges, type UndoneChange } from './undone-changes.ts';
 
 const home = createHome();
 const store = new MemoryStore();
@@ -181,6 +184,34 @@ describe('before anything is repeated', () => {
     expect((await reapply([file], { dryRun: true })).listCommands('offered')).toEqual([]);
     const { listCommands } = await reapply([file], { dryRun: true, includeUnverified: true });
     expect(listCommands('offered')).toEqual(expect.arrayContaining([...listRepeatable()]));
+  });
+
+  test.each([
+    { act: 'release_key.approve', obj: `sys/releases/${carol.id}` },
+    { act: 'unsealer.add', obj: `unsealer/${carol.id}` },
+    { act: 'images.set', obj: 'sys' },
+    { act: 'quorum.change', obj: 'sys' },
+  ])('has a command for $act only if its record is verified', ({ act, obj }) => {
+    const listCommands = (isVerified: boolean) => {
+      const records = [{ act, obj, isVerified, isUndone: true } as TrailRecord];
+      return listUndoneChanges({ records, backupBefore: 0 }).map(({ command }) => command);
+    };
+    expect([listCommands(true), listCommands(false)]).toEqual([[expect.any(String)], [undefined]]);
+  });
+
+  test('plans no command for an unverified change that adds an admin', async () => {
+    const wanted = { admins: [carol.id], gen: 1, k: 1, unsealers: [] };
+    const change = { isVerified: false, outcome: { of: 'quorum', wanted } } as unknown as UndoneChange;
+    const call = { signal: new AbortController().signal };
+    const planned = await planRepeats([change], as(admin), { admins: [admin.id], gen: 1 }, call);
+    expect(planned.map(({ command }) => command)).toEqual([undefined]);
+  });
+
+  test('prints no command that gives access for unverified records, even with includeUnverified', async () => {
+    const file = writeLog(lost.filter((line) => !line.startsWith('{"ckpt"')));
+    const { printed } = await reapply([file], { dryRun: true, includeUnverified: true });
+    expect(printed).toContain('its record may be forged');
+    expect(printed).not.toMatch(/letterlock (?:quorum|grant put)/);
   });
 
   test("refuses another installation's log, and a file without audit lines", async () => {

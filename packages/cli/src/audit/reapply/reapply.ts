@@ -166,9 +166,13 @@ function formatReport(
   const rows = changes.flatMap((change): readonly Row[] => {
     const state = getState(change);
     const text = `${formatTime(change.at)}: ${change.text}${change.isVerified ? '' : ' (unverified)'}`;
+    const advice =
+      change.command === undefined
+        ? 'no command is shown, because this change can give access and its record may be forged'
+        : `repeated by ${change.by}: ${change.command}`;
     return [
       [state ?? 'undone', text],
-      ['', state === undefined ? `repeated by ${change.by}: ${change.command}` : undefined],
+      ['', state === undefined ? advice : undefined],
     ];
   });
   return [['log ends', formatTime(endsAt)], ...(rows.length > 0 ? rows : [['undone', 'nothing in this log'] as const])];

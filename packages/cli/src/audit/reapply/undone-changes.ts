@@ -43,7 +43,9 @@ interface Description {
   readonly needs?: string;
 }
 
-export interface UndoneChange extends Omit<Description, 'needs'> {
+export interface UndoneChange extends Omit<Description, 'needs' | 'command'> {
+  /** Undefined if the change can give access and its record may be forged. */
+  readonly command: string | undefined;
   readonly act: string;
   /** The time of the change, in Unix seconds. */
   readonly at: number;
@@ -61,6 +63,15 @@ const quorumArguments = openObject({
   unsealers: array(hash, limits.unsealers),
 });
 const [admin, quorum] = ['an admin', 'a quorum of admins'];
+/** The acts whose command can give someone access. */
+const accessActs = new Set([
+  'grant.put',
+  'images.set',
+  'peer_unseal.set',
+  'quorum.change',
+  'release_key.approve',
+  'unsealer.add',
+]);
 
 /** Builds a `Describe` for the records whose object matches a pattern. */
 function matching(pattern: RegExp, describe: (...parts: readonly string[]) => Description): Describe {
@@ -249,7 +260,8 @@ export function listUndoneChanges(
   }
   return [...latest.values()].flatMap(({ record, description: { needs, ...description } }) => {
     const { act, at, isVerified, isUndone } = record;
-    return isUndone && !neverBackedUp.has(needs ?? '') ? [{ ...description, act, at, isVerified }] : [];
+    const command = isVerified || !accessActs.has(act) ? description.command : undefined;
+    return isUndone && !neverBackedUp.has(needs ?? '') ? [{ ...description, command, act, at, isVerified }] : [];
   });
 }
 
