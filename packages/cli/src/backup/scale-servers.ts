@@ -7,6 +7,7 @@ import { serverName, type Pod } from '../kubernetes/objects.ts';
 import type { Cluster } from './reach-store.ts';
 
 const fieldManager = 'letterlock-restore';
+const releaseAttempts = 5;
 const healthPort = 9090;
 const pollMilliseconds = 1000;
 const timeoutMilliseconds = 180_000;
@@ -30,20 +31,9 @@ export async function stopServers(cluster: Cluster, signal: AbortSignal): Promis
  * @throws CommandError
  */
 export async function startServers(cluster: Cluster): Promise<void> {
-  const { kubectl, service } = cluster;
-  await scale(cluster, service.replicas);
-  // Give up the ownership of the field. Otherwise a later "helm upgrade" that changes it would report a conflict.
-  const words = ['statefulset', serverName, '-n', service.namespace];
-  type Managed = { readonly metadata: { readonly managedFields?: readonly { readonly manager: string }[] } };
-  const found = await read<Managed>(kubectl, [...words, '--show-managed-fields']);
-  const index = found?.metadata.managedFields?.findIndex(({ manager }) => manager === fieldManager) ?? -1;
-  if (index < 0) return;
-  const path = `/metadata/managedFields/${index}`;
-  const patch = [
-    { op: 'test', path: `${path}/manager`, value: fieldManager },
-    { op: 'remove', path },
-  ];
-  await kubectl(['patch', ...words, '--type=json', '-p', JSON.stringify(patch)]);
+  await scale(cluster, cluster.service.replicas);
+  // The controller's status updates reorder the list of managers, which makes an attempt fail.
+  for (let attempt = 0; attempt < releaseAttempts; attempt += 1) if (await releaseReplicas(cluster)) return;
 }
 
 /** Waits until every server responds, so that admins can unseal them. Returns false after a timeout. */
@@ -88,4 +78,22 @@ async function scale({ kubectl, service: { namespace } }: Cluster, replicas: num
       ? 'run the command as a cluster admin'
       : `run: ${suggestKubectl(`-n ${namespace} scale statefulset ${serverName} --replicas=${replicas}`)}`,
   );
+}
+
+/**
+ * Gives up the ownership of `spec.replicas`. Otherwise a later `helm upgrade` that changes it would report a conflict.
+ * @returns Whether the field has been released.
+ */
+async function releaseReplicas({ kubectl, service }: Cluster): Promise<boolean> {
+  const words = ['statefulset', serverName, '-n', service.namespace];
+  type Managed = { readonly metadata: { readonly managedFields?: readonly { readonly manager: string }[] } };
+  const found = await read<Managed>(kubectl, [...words, '--show-managed-fields']);
+  const index = found?.metadata.managedFields?.findIndex(({ manager }) => manager === fieldManager) ?? -1;
+  if (index < 0) return true;
+  const path = `/metadata/managedFields/${index}`;
+  const patch = [
+    { op: 'test', path: `${path}/manager`, value: fieldManager },
+    { op: 'remove', path },
+  ];
+  return (await kubectl(['patch', ...words, '--type=json', '-p', JSON.stringify(patch)])).isOk;
 }
