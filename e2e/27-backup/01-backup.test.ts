@@ -202,13 +202,19 @@ export const steps: readonly Step[] = [
       assert.match(output, /^repeated +1 of/m);
       assert.doesNotMatch(await runGrant(world, 'list'), /leaver/);
       run(world, 'backup verify saved.backup --key backup.key');
-      const words = 'get statefulset letterlock-server --show-managed-fields -o json';
-      assert.doesNotMatch(world.kubectl(`${namespaceFlag} ${words}`), /letterlock-restore/);
       // The running agent holds version 2 and never goes back, so version 3 is the first that it accepts.
       await writePassword(world, 'version-2-again');
       await waitForReaders(world, 'newer', 1);
       await writePassword(world, 'after-restore');
       await waitForReaders(world, 'after-restore', 1);
+    },
+  },
+  {
+    title: 'the restore owns no field of the StatefulSet, so a later upgrade has no conflict',
+    isRow: true,
+    run(world) {
+      const words = 'get statefulset letterlock-server --show-managed-fields -o jsonpath={..manager}';
+      assert.doesNotMatch(world.kubectl(`${namespaceFlag} ${words}`), /letterlock-restore/);
     },
   },
   {
