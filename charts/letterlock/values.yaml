@@ -248,7 +248,8 @@ publisher:
     limits:
       memory: 256Mi
 # The unsealer, which unseals the servers after they have all restarted. Its key plus a backup is as powerful as a
-# quorum of admins. See docs/how-to/automatic-unseal.md
+# quorum of admins, and the key alone gets the key-encryption key from any reachable server. See
+# docs/how-to/automatic-unseal.md
 unsealer:
   # Run the unsealer. It requires durable mode, `unsealer.image`, and `unsealer.releaseKeys` or `unsealer.serverImages`
   enabled: false
@@ -258,7 +259,7 @@ unsealer:
   # The fingerprints of the release keys. The unsealer unseals servers whose image is in a release that one of these
   # keys has signed
   releaseKeys: []
-  # The lowest release number that the unsealer accepts. Raise it whenever a quorum raises the service's lowest number
+  # The lowest release number that the unsealer accepts. It uses the service's lowest number if that is higher
   minRelease: 1
   # The digests of further server images that the unsealer unseals. `image.digest` and `attest.images` are not added
   serverImages: []

@@ -1,11 +1,13 @@
 /** Tests an unsealer against a real server and a real etcd. Each test continues from the previous one. @module */
 import { once } from 'node:events';
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, jest, test } from '@jest/globals';
-import { createIdentity } from '@letterlock/client';
+import { createIdentity, LetterlockClient } from '@letterlock/client';
 import { generateSigningKey } from '@letterlock/crypto';
 import { encodeBase64url } from '@letterlock/protocol';
 import { buildMilliseconds, findPromtool, Scrapes } from '@letterlock/server/testing';
+import { CommandError } from '../errors/exit-status.ts';
 import { readAdminCertificates } from '../files/admin-files.ts';
 import { writeKeyFile } from '../files/key-file.ts';
 import type { Context } from '../program/context.ts';
@@ -26,6 +28,8 @@ let unsealer: Unsealer;
 /** For each attestation since the unsealer started, whether it skipped the checks that only a sealed server needs. */
 let attested: boolean[];
 let onAttest: (() => Promise<unknown>) | undefined;
+/** The release that the server is taken to run, because a server with a static identity has none. */
+let serverRelease = Infinity;
 let broken: 'read' | 'update' | undefined;
 
 /** Replaces the unsealer with one that has nothing in memory. */
@@ -48,10 +52,11 @@ function restartUnsealer(fingerprint?: string): void {
     finder: {
       find: async () => [{ shown: address, address: { origin: address, addresses: [new URL(address).host] } }],
     },
-    verify: async (boot, isUnsealed) => {
+    verify: async (boot, isUnsealed, minRelease) => {
       attested.push(isUnsealed);
       await onAttest?.();
-      return verify(boot, isUnsealed);
+      if (serverRelease < minRelease) throw new CommandError('integrity', 'The release is retired');
+      return verify(boot, isUnsealed, minRelease);
     },
     onUnsealed: () => undefined,
   });
@@ -81,6 +86,7 @@ const seal = (): Promise<unknown> => service.asAdmin((client) => client.seal());
 const listUnsealers = () => service.asAdmin(async (client) => (await client.unsealStatus()).unsealers);
 const readCheckpoint = () =>
   service.asAdmin(async (client) => (await client.unsealStatus()).verifiedCheckpoint?.n ?? 0);
+const raiseMinRelease = (n: number) => service.asAdmin((client) => client.operate('min_release.raise', { n }));
 const authorise = (certificate: string, gen: number) =>
   service.asAdmin((client) => client.operate('unsealer.add', { certificate, gen }));
 
@@ -245,6 +251,84 @@ describe('an unsealer', () => {
   });
 });
 
+describe('the lowest release number of an unsealer', () => {
+  const refused = { state: 'blocked', says: expect.stringContaining('retired') };
+
+  test('is not learned from a server that fails attestation, or from another process', async () => {
+    await raiseMinRelease(5);
+    restartUnsealer();
+    serverRelease = 0;
+    expect(await poll()).toMatchObject(refused);
+    restartUnsealer();
+    serverRelease = 5;
+    const status = await service.asAdmin((client) => client.quorumStatus());
+    const spy = jest.spyOn(LetterlockClient.prototype, 'quorumStatus');
+    spy.mockResolvedValue({ ...status, boot: 'A'.repeat(43) });
+    await poll();
+    spy.mockRestore();
+    expect(await file.read()).not.toHaveProperty('minRelease');
+  });
+
+  test('is stored, and invalidates the cached attestation of a retired release', async () => {
+    expect(await poll()).toMatchObject({ state: 'ready' });
+    expect(await file.read()).toMatchObject({ minRelease: 5 });
+    await raiseMinRelease(6);
+    expect(await poll()).toMatchObject({ ...refused, server: 'unsealed' });
+  });
+
+  test('stops the unseal of a retired release after the unsealer has restarted', async () => {
+    await service.restart();
+    restartUnsealer();
+    expect(await poll()).toMatchObject({ ...refused, server: 'sealed' });
+  });
+
+  test('stops the unseal if it is raised in the state during the attestation', async () => {
+    restartUnsealer();
+    serverRelease = 6;
+    onAttest = () => file.update((state) => ({ ...state, minRelease: 7 }));
+    expect(await poll()).toMatchObject({ ...refused, server: 'sealed' });
+    onAttest = undefined;
+  });
+
+  test('is not lowered by the service, but is by a reset', async () => {
+    restartUnsealer();
+    serverRelease = 7;
+    expect(await poll()).toMatchObject({ state: 'ready', server: 'unsealed' });
+    expect(await file.read()).toMatchObject({ minRelease: 7 });
+    await file.reset();
+    await poll();
+    expect(await file.read()).toMatchObject({ minRelease: 6 });
+  });
+
+  test('is retained while the state cannot be written', async () => {
+    await raiseMinRelease(8);
+    const spy = jest.spyOn(file, 'update');
+    const write = openStateFile(file.shown).update;
+    spy.mockImplementation((change) =>
+      write((state) => {
+        if (change(state).minRelease === 8) throw new Error('The disk is full');
+        return change(state);
+      }),
+    );
+    await poll();
+    const status = await service.asAdmin((client) => client.quorumStatus());
+    const lower = jest.spyOn(LetterlockClient.prototype, 'quorumStatus');
+    lower.mockResolvedValue({ ...status, min_release: 7 });
+    await poll();
+    lower.mockRestore();
+    await service.restart();
+    expect(await poll()).toMatchObject({ state: 'blocked', server: 'sealed' });
+    spy.mockRestore();
+    expect(await poll()).toMatchObject({ ...refused, server: 'sealed' });
+    await service.unsealAsAdmin();
+  });
+
+  test('is shown by "unsealer status"', async () => {
+    const { stdout } = await runCli(splitCommandLine('unsealer status --state state.json'), { home: service.home });
+    expect(stdout).toMatch(/^lowest release +8, learned from the service$/m);
+  });
+});
+
 describe('letterlock unsealer run', () => {
   test(
     'unseals with a key on a PKCS#11 token, and "seal" names the unsealer that has not confirmed',
@@ -289,4 +373,35 @@ describe('letterlock unsealer run', () => {
     },
     cardInstallMilliseconds,
   );
+});
+
+describe('letterlock seal', () => {
+  test("writes a hold into the ConfigMap of the chart's unsealer although the seal call fails", async () => {
+    const { home, address, fingerprint } = service;
+    // A server that is already sealed refuses the call.
+    if ((await service.readState()) !== 'sealed') await seal();
+    const annotations = { 'letterlock.dev/namespace': 'll', 'letterlock.dev/replicas': '1' };
+    const state = { id: identity.id, fingerprint };
+    writeFileSync(home.path('role.json'), JSON.stringify({ metadata: { uid: 'u', annotations } }));
+    writeFileSync(home.path('map.json'), JSON.stringify({ data: { 'state.json': JSON.stringify(state) } }));
+    const kubectl = `#!/bin/sh
+case "$*" in
+  *get*/clusterroles/letterlock-connect*) cat '${home.path('role.json')}' ;;
+  *get*/namespaces/ll/configmaps/letterlock-unsealer*) cat '${home.path('map.json')}' ;;
+  *replace*/namespaces/ll/configmaps/letterlock-unsealer*) cat > '${home.path('map.json')}' ;;
+  *) exit 1 ;;
+esac
+`;
+    mkdirSync(home.path('bin'));
+    writeFileSync(home.path('bin/kubectl'), kubectl, { mode: 0o755 });
+    writeKeyFile(home.path('admin.key'), service.admin, false);
+    const PATH = `${home.path('bin')}:${process.env['PATH'] ?? ''}`;
+    const environment = { PATH, LETTERLOCK_ADDRESS: address, LETTERLOCK_TRUST: fingerprint };
+    expect(await runCli(splitCommandLine('seal --key admin.key --context test'), { home, environment })).toMatchObject({
+      status: 6,
+      stderr: expect.stringContaining("The chart's unsealer now holds"),
+    });
+    const { data } = JSON.parse(readFileSync(home.path('map.json'), 'utf8')) as { data: Record<string, string> };
+    expect(JSON.parse(data['state.json']!)).toEqual({ ...state, hold: { why: 'sealed', at: expect.any(Number) } });
+  });
 });

@@ -11,7 +11,7 @@ import type { PinnedCluster } from '../admin/cluster-attestation.ts';
 import { checkFingerprint } from '../connection/connect.ts';
 import { CommandError, createUsageError } from '../errors/exit-status.ts';
 import { readThroughApi, toClusterReader } from '../kubernetes/cluster-reader.ts';
-import { clusterOptions, createKubectl } from '../kubernetes/kubectl.ts';
+import { clusterOptions, createKubectl, type Kubectl } from '../kubernetes/kubectl.ts';
 import { isDnsLabel } from '../kubernetes/namespace.ts';
 import { serverName } from '../kubernetes/objects.ts';
 import type { OptionSpecs, OptionValues } from '../program/command.ts';
@@ -26,7 +26,8 @@ export const defaultNamespace = 'letterlock-system';
 export const verificationOptions = {
   '--release-key <fingerprint...>':
     'in Kubernetes: unseal servers whose image is in a release that one of these keys has signed',
-  '--min-release <number>': 'with --release-key: the lowest release number to accept; default: 1',
+  '--min-release <number>':
+    'with --release-key: the lowest release number to accept, unless the service has reported a higher one; default: 1',
   '--image <digest...>': 'in Kubernetes: unseal servers that run one of these images (sha256:…)',
   '--service-namespace <name>': `in Kubernetes: the servers' namespace; default: ${defaultNamespace}`,
   '--service-account <name>': `in Kubernetes: the servers' ServiceAccount; default: ${serverName}`,
@@ -38,9 +39,14 @@ type VerificationFlags = Partial<OptionValues<typeof verificationOptions>>;
 
 /**
  * Checks the options, and returns the function that verifies a server. The cluster is not contacted yet.
+ * @param kubectl - The kubectl to use outside a pod, instead of the one that the flags choose.
  * @throws A usage error if the options are invalid, or do not say which servers to trust.
  */
-export function chooseVerification(context: Context, flags: VerificationFlags): UnsealerOptions['verify'] {
+export function chooseVerification(
+  context: Context,
+  flags: VerificationFlags,
+  kubectl?: Kubectl,
+): UnsealerOptions['verify'] {
   const { trustBoot = [], image = [], releaseKey = [] } = flags;
   const isInCluster = image.length + releaseKey.length > 0;
   if (isInCluster === trustBoot.length > 0) {
@@ -50,19 +56,28 @@ export function chooseVerification(context: Context, flags: VerificationFlags): 
     );
   }
   for (const identity of trustBoot) checkFingerprint(identity, '--trust-boot');
-  const pinCluster = isInCluster ? prepareCluster(context, flags) : undefined;
+  const pinCluster = isInCluster ? prepareCluster(context, flags, kubectl) : undefined;
   // The checks print notes that advise a person, which do not belong in the unsealer's log.
   const output = new Output({ isJson: false, isQuiet: true, write: () => undefined, writeNote: () => undefined });
-  return async (boot, isUnsealed) => {
-    const cluster = pinCluster && { ...(await pinCluster()), isVouched: isUnsealed };
+  return async (boot, isUnsealed, minRelease) => {
+    const cluster = pinCluster && { ...withMinRelease(await pinCluster(), minRelease), isVouched: isUnsealed };
     const evidence = { fingerprint: '', pinned: trustBoot, trusted: [], boots: undefined, cluster };
     if (!(await verifyServerProcess({ ...context, output }, evidence, boot, undefined)))
       throw new CommandError('integrity', 'Cannot trust the server process');
   };
 }
 
+/** Applies a lowest release number that the service has reported, unless the configured number is higher. */
+function withMinRelease({ pin, kubectl }: PinnedCluster, learned: number): PinnedCluster {
+  return { pin: { ...pin, minRelease: Math.max(pin.minRelease ?? 1, learned) }, kubectl };
+}
+
 /** Returns a function that pins the cluster's token issuer the first time that the cluster responds. */
-function prepareCluster(context: Context, flags: VerificationFlags): () => Promise<PinnedCluster> {
+function prepareCluster(
+  context: Context,
+  flags: VerificationFlags,
+  kubectl: Kubectl | undefined,
+): () => Promise<PinnedCluster> {
   const { environment, signal } = context;
   const { image: images = [], serviceNamespace: namespace = defaultNamespace, serviceAccount = serverName } = flags;
   if (!images.every((image) => isImageDigest(image)))
@@ -81,7 +96,7 @@ function prepareCluster(context: Context, flags: VerificationFlags): () => Promi
   const reader =
     access.from === 'pod'
       ? readThroughApi(openClusterApi(access, { signal, podAdvice }))
-      : toClusterReader(createKubectl(flags));
+      : toClusterReader(kubectl ?? createKubectl(flags));
   let pinned: PinnedCluster | undefined;
   return async () => {
     if (pinned !== undefined) return pinned;

@@ -43,6 +43,8 @@ const unsealerState = openObject({
   checkpoint: optional(integer()),
   /** When admins last unsealed the service with their shares, according to a verified server. */
   adminsAt: optional(seconds),
+  /** The highest value that a verified server has reported as the service's lowest accepted release number. */
+  minRelease: optional(integer(1)),
   hold: optional(hold),
   /** When the unsealer last began to send its share. */
   attemptedAt: optional(seconds),
@@ -61,6 +63,11 @@ export function parseState(content: string): UnsealerState | undefined {
 
 export function formatState(state: UnsealerState): string {
   return `${JSON.stringify(state, undefined, 2)}\n`;
+}
+
+/** Returns the state with a reported lowest release number, unless the state already has a higher one. */
+export function raiseMinRelease(state: UnsealerState, reported: number): UnsealerState {
+  return reported > (state.minRelease ?? 1) ? { ...state, minRelease: reported } : state;
 }
 
 /** Describes why an unsealer is holding, as a clause. */

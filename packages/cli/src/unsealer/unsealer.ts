@@ -23,7 +23,7 @@ import { addHold, applySightings, chooseHoldTime, type Sighting } from './holds.
 import { ServerConnections, type ServerConnection } from './server-connections.ts';
 import { choosePin, computePin, pinNextShare, pinShare, type OfferedShare } from './share-pins.ts';
 import type { StateStore } from './state-store.ts';
-import { describeHold, type Hold, type UnsealerState } from './unsealer-state.ts';
+import { describeHold, raiseMinRelease, type Hold, type UnsealerState } from './unsealer-state.ts';
 
 export interface UnsealerOptions extends Pick<Context, 'now' | 'signal'> {
   readonly identity: Identity;
@@ -34,8 +34,9 @@ export interface UnsealerOptions extends Pick<Context, 'now' | 'signal'> {
   /**
    * Verifies a server process, and throws if it cannot be trusted.
    * @param isUnsealed - Whether the process has proved that it holds the instance key.
+   * @param minRelease - The lowest release number that the unsealer has learned from the service, or 1.
    */
-  readonly verify: (boot: Boot, isUnsealed: boolean) => Promise<void>;
+  readonly verify: (boot: Boot, isUnsealed: boolean, minRelease: number) => Promise<void>;
   readonly onUnsealed: (server: string) => void;
 }
 
@@ -72,7 +73,11 @@ export class Unsealer implements Disposable {
   readonly #connections: ServerConnections;
   /** The holds that could not be stored yet. No server is contacted while this list has entries. */
   #unsaved: readonly Hold[] = [];
+  /** A reported lowest release number that could not be stored yet. No server is unsealed while it is set. */
+  #unsavedMinRelease: number | undefined;
   #attested: ReadonlyMap<string, Attested> = new Map();
+  /** The lowest release number with which the servers in `#attested` were verified. */
+  #attestedMinRelease = 1;
   /** The sealed servers that failed attestation, by boot fingerprint. They are not attested again at every poll. */
   readonly #refused = new Map<string, Attested>();
   /** The hashes of the latest encrypted shares, so that a smart card decrypts each share only once. */
@@ -132,7 +137,8 @@ export class Unsealer implements Disposable {
     const verified = sightings.filter(({ isVerified }) => isVerified);
     const newest = verified.toSorted((a, b) => b.status.gen - a.status.gen)[0];
     if (newest !== undefined)
-      await this.#pinShares(newest, fingerprint).catch((error: unknown) => problems.push(error));
+      await this.#learnFrom(newest, fingerprint).catch((error: unknown) => problems.push(error));
+    await this.#saveMinRelease();
     if (this.#lastRead.hold !== undefined) return;
     const sealed = polled.filter(({ isUnsealed }) => !isUnsealed);
     await Promise.all(sealed.map((each) => this.#unseal(each, seen).catch((error: unknown) => problems.push(error))));
@@ -202,6 +208,18 @@ export class Unsealer implements Disposable {
     this.#unsaved = [];
   }
 
+  async #saveMinRelease(): Promise<void> {
+    const reported = this.#unsavedMinRelease;
+    if (reported === undefined) return;
+    await this.#change((state) => raiseMinRelease(state, reported));
+    this.#unsavedMinRelease = undefined;
+  }
+
+  /** Returns the lowest release number that the unsealer has learned, whether or not it is stored yet. */
+  #getMinRelease(): number {
+    return Math.max(this.#lastRead.minRelease ?? 1, this.#unsavedMinRelease ?? 1);
+  }
+
   /** Stores a change, unless it would leave the state as it is. */
   async #change(change: (state: UnsealerState) => UnsealerState): Promise<void> {
     if (isDeepStrictEqual(change(this.#lastRead), this.#lastRead)) return;
@@ -211,10 +229,14 @@ export class Unsealer implements Disposable {
   /** Attests the unsealed servers. A failure also warns early that the unsealer would refuse them after a restart. */
   async #attest(polled: readonly Polled[], problems: unknown[]): Promise<readonly (Polled & Sighting)[]> {
     const { now, verify } = this.#options;
+    const minRelease = this.#getMinRelease();
+    // A server whose release has been retired must not lift a hold with an attestation from before.
+    if (minRelease !== this.#attestedMinRelease) this.#attested = new Map();
+    this.#attestedMinRelease = minRelease;
     const attest = async ({ status }: Polled): Promise<readonly [string, Attested]> => {
       const known = this.#attested.get(status.boot);
       if (known !== undefined && now() < known.validUntil) return [status.boot, known];
-      const attested = await verify(toBoot(status), true).then(
+      const attested = await verify(toBoot(status), true, minRelease).then(
         () => ({ validUntil: now() + attestedSeconds.passed }),
         (failure: unknown) => ({ failure, validUntil: now() + attestedSeconds.failed }),
       );
@@ -229,12 +251,15 @@ export class Unsealer implements Disposable {
     }));
   }
 
-  async #pinShares({ connection, status }: Polled, fingerprint: string): Promise<void> {
+  /** Pins the unsealer's shares and notes the lowest release number. Call it only for a verified, unsealed server. */
+  async #learnFrom({ connection, status }: Polled, fingerprint: string): Promise<void> {
     const current = await this.#computePin('current', status);
     await this.#change((state) => ({ ...pinShare(state, current), id: this.#options.identity.id, fingerprint }));
     const options = { signal: this.#options.signal, timeoutMilliseconds: pollTimeoutMilliseconds };
-    const { boot, change } = await connection.client.quorumStatus(options);
-    if (boot !== status.boot || change?.share === undefined) return;
+    const { boot, change, min_release: minRelease = 1 } = await connection.client.quorumStatus(options);
+    if (boot !== status.boot) return;
+    if (minRelease > this.#getMinRelease()) this.#unsavedMinRelease = minRelease;
+    if (change?.share === undefined) return;
     const next = await this.#computePin('next', { inst: status.inst, gen: change.gen, share: change.share });
     await this.#change((state) => pinNextShare(state, next));
   }
@@ -256,13 +281,14 @@ export class Unsealer implements Disposable {
     if (this.#refused.has(status.boot)) throw this.#refused.get(status.boot)!.failure;
     const approve = async (boot: Boot): Promise<boolean> => {
       if (boot.boot !== status.boot) return false;
-      await verify(boot, false).catch((failure: unknown) => {
+      const minRelease = this.#getMinRelease();
+      await verify(boot, false, minRelease).catch((failure: unknown) => {
         this.#refused.set(boot.boot, { failure, validUntil: now() + attestedSeconds.failed });
         throw failure;
       });
       // This write proves that a hold could be stored, and reveals a hold that "letterlock seal" has just recorded.
       this.#lastRead = await store.update((state) => ({ ...state, attemptedAt: now() }));
-      return this.#lastRead.hold === undefined;
+      return this.#lastRead.hold === undefined && this.#getMinRelease() <= minRelease;
     };
     try {
       await connection.client.giveShare({ pin, boot: approve, signal, timeoutMilliseconds: unsealTimeoutMilliseconds });

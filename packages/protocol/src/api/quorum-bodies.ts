@@ -20,6 +20,7 @@ import {
   withDescription,
 } from '../encoding/shape.ts';
 import { limits } from '../limits.ts';
+import { releaseNumber } from '../signed/release.ts';
 
 /** A name from a certificate, which is only for display. Each of its characters may take up to four bytes. */
 export const displayName = text(4 * limits.nameBytes, 'anna');
@@ -53,6 +54,7 @@ export const quorumStatusResponse = openObject({
   ...members,
   boot: withDescription('Boot fingerprint of the server process', hash),
   change: optional(pendingChange),
+  min_release: optional(withDescription('The lowest accepted release number, if it is above 1', releaseNumber)),
   rotating: optional(withDescription('Present until all keys have been rotated after a change', boolean)),
   token: optional(withDescription('Attestation of the server process, as in the unseal status', text(8192))),
 });

@@ -99,7 +99,7 @@ export const quorumCancelCommand = defineCommand({
 });
 
 const unsealerRisk =
-  "An unsealer opens the store alone, so its key plus a backup is as powerful as a quorum of admins. Store that key where the backups' readers cannot get it.";
+  "An unsealer opens the store alone, so its key plus a backup is as powerful as a quorum of admins. The key also gets the key-encryption key from any reachable server, without a backup. Store that key where neither the backups' readers nor the service's clients can get it.";
 
 export const quorumAddUnsealerCommand = defineCommand({
   description:

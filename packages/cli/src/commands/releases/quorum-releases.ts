@@ -39,7 +39,7 @@ export const quorumMinReleaseCommand = defineCommand({
   description:
     'Replicas then refuse to unseal a signed release with a lower number, so nobody can roll back to a release with a ' +
     'known flaw. The number can never be lowered. Upgrade first, because the service refuses a number above that of ' +
-    'its own release.\n\n' +
+    'its own release. Running unsealers learn the number from the service.\n\n' +
     'Images on the allowlist have no number, and that list begins with the first image ' +
     `that you installed. The command therefore also empties the allowlist.\n\n${inTurn}`,
   arguments: { '<number>': 'the lowest release number to accept' },

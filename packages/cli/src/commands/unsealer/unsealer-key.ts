@@ -20,7 +20,8 @@ export const unsealerInitCommand = defineCommand({
   description:
     "Writes an unsealer's private key and its self-signed certificate. Once a quorum of admins has authorised the " +
     'certificate, the key can unseal the service alone. The key plus a backup of the store is then as powerful as ' +
-    'a quorum of admins, so never store the two together.\n\n' +
+    'a quorum of admins, so never store the two together. Whoever has the key can also get the key-encryption key ' +
+    'from any server that they can reach, without a backup.\n\n' +
     'With --kms-key, the key is written only in encrypted form. With --token, the key stays on a PKCS#11 token, ' +
     'and only the certificate is written.',
   options: {
@@ -55,7 +56,7 @@ export const unsealerInitCommand = defineCommand({
     writeFileAtomically(certificateFile, certificate, { mode: 0o644 });
     context.output.result({ id: identity.id, key: keyFile, certificate: certificateFile }, [
       ['id', identity.id],
-      ['key', keyFile && `${keyFile} (with a backup, this key is as powerful as a quorum of admins)`],
+      ['key', keyFile && `${keyFile} (with a backup or a reachable server, this key yields the key-encryption key)`],
       ['certificate', certificateFile],
       ['next', `a quorum of admins must run: letterlock quorum add-unsealer ${quotePathForShell(certificateFile)}`],
     ]);

@@ -15,17 +15,20 @@ import { serveStatus, UnsealerStatus } from '../../unsealer/status-endpoint.ts';
 export const unsealerRunCommand = defineCommand({
   description:
     'An unsealer unseals servers that restart, so that no admin has to. A quorum of admins must authorise its key ' +
-    'with "letterlock quorum add-unsealer CERTIFICATE". That key plus a backup of the store is as powerful as a quorum of ' +
-    'admins.\n\n' +
+    'with "letterlock quorum add-unsealer CERTIFICATE". That key plus a backup of the store is as powerful as a ' +
+    'quorum of admins. Whoever has the key can also get the key-encryption key from any server that they can ' +
+    'reach, without a backup.\n\n' +
     'The unsealer polls every server once a second, and verifies a server as "letterlock unseal" does before it ' +
     'sends its share. After "letterlock seal" or a rollback of the store, it unseals nothing until admins have ' +
     'unsealed the service. It also unseals nothing while it cannot read and write its state.\n\n' +
+    'When a quorum raises the lowest accepted release number, the unsealer learns it from a verified, unsealed ' +
+    'server, stores it, and refuses older releases. It never learns a release key from the service.\n\n' +
     'Give the address of every server with --address. Without an address, the unsealer reaches servers in ' +
     'Kubernetes through "kubectl port-forward". Without --trust, it pins the fingerprint of the first unsealed ' +
     'server that it has verified.',
   options: {
     '--state <place>':
-      'where to store holds, the last audit checkpoint and the hash of the share: a file on a durable disk, or configmap:NAMESPACE/NAME',
+      'where to store holds, the last audit checkpoint, the lowest release number and the hash of the share: a file on a durable disk, or configmap:NAMESPACE/NAME',
     '--encrypted-key <file>': 'a key file that is encrypted with AWS KMS, to use instead of --key',
     ...verificationOptions,
     '--listen <[host:]port>': 'serve /livez, /metrics and /status over HTTP; without a host, on all addresses',

@@ -41,14 +41,17 @@ export const unsealerHoldCommand = defineCommand({
 
 export const unsealerResetCommand = defineCommand({
   description:
-    "Erases an unsealer's state, including its hold, its last audit checkpoint and the hash of its share. The " +
-    'unsealer then unseals nothing until it has verified an unsealed server. Use this command if the state is ' +
-    'damaged, if the service was reinstalled, or after admins restored a backup from before a change of the admins.',
+    "Erases an unsealer's state, including its hold, its last audit checkpoint, the hash of its share and the " +
+    'lowest release number that it has learned. The unsealer then unseals nothing until it has verified an ' +
+    'unsealed server. Use this command if the state is damaged, if the service was reinstalled, or after admins ' +
+    'restored a backup from before a change of the admins.',
   options: { ...stateOptions, '--yes': 'do not ask for confirmation' },
   examples: { 'letterlock unsealer reset': "erase the state of the chart's unsealer" },
   async run(context, { options }) {
     const store = await openExistingState(context, options);
-    const question = [`This erases ${store.shown}. The unsealer forgets any seal or rollback that it has seen.`];
+    const question = [
+      `This erases ${store.shown}. The unsealer forgets any seal, rollback or lowest release number that it has seen.`,
+    ];
     if (!options.yes && !(await confirm(context.terminal, question, 'add --yes')))
       throw new CommandError('usage', 'Cannot reset the unsealer: you did not confirm');
     await store.reset();
@@ -69,24 +72,28 @@ function openExistingState(context: Context, options: OptionValues<typeof stateO
 }
 
 function printState({ output }: Context, state: UnsealerState): void {
-  const { id, fingerprint, share, nextShare, checkpoint, hold, attemptedAt } = state;
+  const { id, fingerprint, share, nextShare, checkpoint, minRelease, hold, attemptedAt } = state;
   const name = hold === undefined ? (share === undefined ? 'not pinned' : 'pinned') : 'holding';
   const generations = { generation: share?.generation, nextGeneration: nextShare?.generation };
-  output.result({ state: name, id, fingerprint, ...generations, checkpoint, hold: hold && { ...hold }, attemptedAt }, [
-    ['state', name],
-    ['hold', hold && `since ${formatTime(hold.at)}, because ${describeHold(hold)}`],
-    ['unsealer', id],
-    ['fingerprint', fingerprint],
+  output.result(
+    { state: name, id, fingerprint, ...generations, checkpoint, minRelease, hold: hold && { ...hold }, attemptedAt },
     [
-      'generation',
-      share && `${share.generation}${nextShare ? `, and ${nextShare.generation} of a pending change` : ''}`,
+      ['state', name],
+      ['hold', hold && `since ${formatTime(hold.at)}, because ${describeHold(hold)}`],
+      ['unsealer', id],
+      ['fingerprint', fingerprint],
+      [
+        'generation',
+        share && `${share.generation}${nextShare ? `, and ${nextShare.generation} of a pending change` : ''}`,
+      ],
+      ['checkpoint', checkpoint?.toString()],
+      ['lowest release', minRelease === undefined ? undefined : `${minRelease}, learned from the service`],
+      ['last attempt', attemptedAt === undefined ? undefined : formatTime(attemptedAt)],
+      ['next', hold && 'a quorum of admins must unseal the service, which lifts the hold'],
+      [
+        'next',
+        share === undefined ? 'the unsealer must be authorised and running while the service is unsealed' : undefined,
+      ],
     ],
-    ['checkpoint', checkpoint?.toString()],
-    ['last attempt', attemptedAt === undefined ? undefined : formatTime(attemptedAt)],
-    ['next', hold && 'a quorum of admins must unseal the service, which lifts the hold'],
-    [
-      'next',
-      share === undefined ? 'the unsealer must be authorised and running while the service is unsealed' : undefined,
-    ],
-  ]);
+  );
 }

@@ -34,6 +34,8 @@ export interface QuorumSnapshot {
   /** The number of times that admins have sealed the installation. */
   readonly epoch: number;
   readonly adminUnseal: Entry | undefined;
+  /** The encrypted record with the release keys and the lowest accepted release number. */
+  readonly releases: Entry | undefined;
   /** Conditions for a transaction, which hold while everything in this snapshot is unchanged. */
   readonly unchanged: readonly Compare[];
 }
@@ -41,6 +43,7 @@ export interface QuorumSnapshot {
 const paths = {
   ...quorumPaths,
   epoch: systemPaths.epoch,
+  releases: systemPaths.releases,
   unsealers: unsealerPaths.list,
   adminUnseal: unsealerPaths.adminUnseal,
 };
@@ -75,6 +78,7 @@ export async function readQuorum(state: SealState, store: Store, options?: CallO
     rotation: readIntact(barrier, entries.rotation, rotationRecord),
     epoch: readIntact(barrier, entries.epoch, epochRecord)?.epoch ?? 0,
     adminUnseal: entries.adminUnseal,
+    releases: entries.releases,
     unchanged,
   };
 }

@@ -6,18 +6,21 @@ import {
   type QuorumStatusResponse,
 } from '@letterlock/protocol';
 import type { ChangeRecord } from '../records/quorum-records.ts';
+import { readReleaseRules } from '../records/system-records.ts';
 import { readUnverifiedUnsealers } from '../records/unsealer-records.ts';
 import { decodeNextConfiguration, type QuorumSnapshot } from './quorum-snapshot.ts';
 
 export function buildQuorumStatus(snapshot: QuorumSnapshot, callerId: string, boot: string): QuorumStatusResponse {
   const { configuration, admins, unsealers, change, rotation, opened } = snapshot;
   const isHeld = change !== undefined && opened.barrier.next?.change === change.id;
+  const { min } = readReleaseRules(opened.barrier, snapshot.releases);
   return {
     admins: [...admins.values()].map((admin) => describeMember(admin)),
     boot,
     ...(change === undefined ? {} : { change: describeChange(change, callerId, isHeld) }),
     gen: configuration.gen,
     k: configuration.k,
+    ...(min > 1 ? { min_release: min } : {}),
     ...(rotation === undefined ? {} : { rotating: true }),
     unsealers: unsealers.map((unsealer) => describeMember(unsealer)),
   };
