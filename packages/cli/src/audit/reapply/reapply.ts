@@ -1,11 +1,10 @@
 /** Lists the changes that a restore has undone, and repeats those that one admin can repeat. @module */
 import { createReadStream, statSync } from 'node:fs';
 import { checkpointHash } from '@letterlock/crypto';
-import { connect, type Connected } from '../../connection/connect.ts';
+import type { Connected } from '../../connection/connect.ts';
 import { CommandError, createUsageError } from '../../errors/exit-status.ts';
 import { formatErrorSentence } from '../../errors/after-success.ts';
 import { quoteForShell } from '../../errors/shell-word.ts';
-import type { NamespaceChoice } from '../../kubernetes/namespace.ts';
 import type { Context } from '../../program/context.ts';
 import type { Result, Row } from '../../terminal/output.ts';
 import { confirm } from '../../terminal/prompt.ts';
@@ -90,16 +89,6 @@ export function showUndoneChanges(
   warnOfFindings(context, report);
   context.output.noteRows(formatReport(report, changes, () => undefined));
   return changes.map((change) => toResult(change, 'manual'));
-}
-
-/** Connects to the unsealed service with an admin's key, and calls `reapplyThrough`. */
-export async function reapplyChanges(
-  context: Context,
-  log: NewerLog,
-  options: ReapplyOptions & { readonly cluster?: NamespaceChoice | undefined },
-): Promise<ReapplyResult> {
-  using connected = await connect(context, undefined, { cluster: options.cluster });
-  return await reapplyThrough(context, connected, log, options);
 }
 
 /**
