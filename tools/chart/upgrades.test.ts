@@ -1,5 +1,6 @@
 /** Tests the parts of the chart that let old and new servers run side by side. @module */
 import { expect, test } from '@jest/globals';
+import { renderChart } from './helm.ts';
 import { render } from './render.ts';
 import { minimalValues } from './values-sets.ts';
 
@@ -43,4 +44,22 @@ test.each([
   };
   const [, pattern] = /matches\(r'(.*)'\)/.exec(spec.validations.map(({ expression }) => expression).join('\n'))!;
   expect(new RegExp(pattern!).test(image)).toBe(isAdmitted);
+});
+
+test.each([
+  { name: 'both images are signed', server: 'a', agent: 'b', isRefused: false },
+  { name: 'only the agent was updated', server: 'a', agent: 'c', isRefused: true },
+  { name: 'both were updated, which the servers pause', server: 'c', agent: 'c', isRefused: false },
+])('compares the agent with the signed release if $name', ({ server, agent, isRefused }) => {
+  const toDigest = (digit: string): string => `sha256:${digit.repeat(64)}`;
+  const payload = JSON.stringify({ agent: [toDigest('b')], server: [toDigest('a')], version: '1.0?>' });
+  const { status, stderr } = renderChart(
+    JSON.stringify({
+      ...minimalValues,
+      release: { images: `a.${Buffer.from(payload).toString('base64url')}.c` },
+      image: { repository, digest: toDigest(server) },
+      agent: { image: { repository, digest: toDigest(agent) } },
+    }),
+  );
+  expect([status !== 0, stderr.includes('need a digest that release.images lists')]).toEqual([isRefused, isRefused]);
 });

@@ -165,6 +165,18 @@ replicas: got {{ include "letterlock.replicas" . }}, need 1 in transient mode, b
 {{ $name }}.platformDigests: need {{ $name }}.digest too; "letterlock image digests" prints both
 {{- end }}
 {{- end }}
+{{- /*
+Servers notice an unsigned server image, but they inject whichever agent the values name. This check catches an update
+of the agent alone. It does not verify the signature, which is the servers' job.
+*/}}
+{{- with (.Values.release).images }}
+{{- $payload := index (splitList "." (printf "%s." .)) 1 | replace "-" "+" | replace "_" "/" }}
+{{- $release := printf "%s%s" $payload (repeat (int (mod (sub 4 (mod (len $payload) 4)) 4)) "=") | b64dec | fromJson }}
+{{- $agent := $.Values.agent.image.digest }}
+{{- if and $agent (has $.Values.image.digest ($release.server | default list)) (not (has $agent ($release.agent | default list))) }}
+agent.image.digest: got {{ $agent }}, need a digest that release.images lists; sign the new agent image with "letterlock release sign", or revert the change
+{{- end }}
+{{- end }}
 {{- if (.Values.publisher).enabled }}
 {{- if not .Values.policies.enabled }}
 publisher.enabled: need policies.enabled too, because only the admission policies stop the publisher from overwriting other Secrets
