@@ -301,6 +301,7 @@ describe('the lowest release number of an unsealer', () => {
   });
 
   test('is retained while the state cannot be written', async () => {
+    serverRelease = 8;
     await raiseMinRelease(8);
     const spy = jest.spyOn(file, 'update');
     const write = openStateFile(file.shown).update;
@@ -316,6 +317,7 @@ describe('the lowest release number of an unsealer', () => {
     lower.mockResolvedValue({ ...status, min_release: 7 });
     await poll();
     lower.mockRestore();
+    serverRelease = 7;
     await service.restart();
     expect(await poll()).toMatchObject({ state: 'blocked', server: 'sealed' });
     spy.mockRestore();
