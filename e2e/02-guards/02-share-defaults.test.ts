@@ -99,7 +99,8 @@ function send(world: World, name: string, { by, accounts, declares, user = edito
   const options = { input: JSON.stringify(manifest) };
   // "kubectl replace" reads the binding's resource version and then writes. The server may update the binding's status
   // in between, which is a conflict that any user would retry.
-  for (let attempt = 1; by === 'replace' && attempt < replaceAttempts; attempt += 1) {
+  const attempts = by === 'replace' ? replaceAttempts : 1;
+  for (let attempt = 1; attempt < attempts; attempt += 1) {
     const { stdout, stderr, status } = world.tryKubectl(command, options);
     if (status === 0) return JSON.parse(stdout) as Stored;
     assert.match(stderr, /\(Conflict\)/);

@@ -130,7 +130,6 @@ function checkReplicas({ metadata, spec, status }: StatefulSet): Finding {
   return ready === 0 ? fail('server', found, fix) : warn('server', found, fix);
 }
 
-
 const knownWarnings: Readonly<Record<string, { readonly found: string; readonly fix: string }>> = {
   store_outdated: {
     found: 'this version of etcd does not enforce its quota on all writes',

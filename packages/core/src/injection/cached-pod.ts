@@ -125,7 +125,8 @@ function trimCondition(condition: Fields): readonly Fields[] {
 
 function isUsedAnnotation(annotation: string): boolean {
   return (
-    annotation.startsWith(`${kubernetesGroup}/`) || [mirrorAnnotation, derivedKeepersAnnotation, releaseAnnotations.agent].includes(annotation)
+    annotation.startsWith(`${kubernetesGroup}/`) ||
+    [mirrorAnnotation, derivedKeepersAnnotation, releaseAnnotations.agent].includes(annotation)
   );
 }
 

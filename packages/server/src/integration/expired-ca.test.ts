@@ -23,7 +23,10 @@ test('a server with an expired CA is not ready until it has extended the CA and 
       throw new ProblemError('unavailable', { reason: 'store_full' });
     },
   });
-  const [unsealed, published] = [Promise.withResolvers<KubernetesServices | undefined>(), Promise.withResolvers<void>()];
+  const [unsealed, published] = [
+    Promise.withResolvers<KubernetesServices | undefined>(),
+    Promise.withResolvers<void>(),
+  ];
   const { flags, ports } = createFakeWorkloads({ unsealed: unsealed.resolve, rotated: published.resolve });
   const lifetimes = { 'ca-leaf-ttl': '2m', 'ca-overlap': '30s' };
   const server = await startTestServer({ ...flags, ...lifetimes }, { workloadPorts: ports, clock, decorateStore });
@@ -40,5 +43,7 @@ test('a server with an expired CA is not ready until it has extended the CA and 
   isCaWritable = true;
   await published.promise;
   expect(await readiness()).toMatchObject({ status: 'ready' });
-  expect(new X509Certificate(authorities.trusted[0]!.der).validToDate.getTime()).toBeGreaterThan(clock.nowSeconds() * 1000);
+  expect(new X509Certificate(authorities.trusted[0]!.der).validToDate.getTime()).toBeGreaterThan(
+    clock.nowSeconds() * 1000,
+  );
 }, 20_000);

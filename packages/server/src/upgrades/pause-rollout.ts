@@ -88,7 +88,10 @@ export async function reconcileRollout(
     const podPath = buildApiPath({ apiVersion: 'v1', resource: 'pods', namespace, name: pod.name });
     if (stale.includes(pod)) {
       await send('DELETE', podPath, { apiVersion: 'v1', kind: 'DeleteOptions', preconditions: { uid } });
-      log.warn({ pod: pod.name }, 'Deleted a replica whose image is not approved, to recreate it from another revision');
+      log.warn(
+        { pod: pod.name },
+        'Deleted a replica whose image is not approved, to recreate it from another revision',
+      );
     } else if (pod.labels[pausedLabel] !== label) {
       await send('PATCH', podPath, { metadata: { uid, labels: { [pausedLabel]: label ?? null } } });
     }

@@ -7,9 +7,11 @@ import { asStored, createTestPod, imageDigest, injected, settings, withAgent } f
 import { checkInjected, type InjectionCheck } from './check-injected.ts';
 
 const key = generateSigningKey();
-const [indexDigest, platformDigest, foreignDigest] = ['b1', 'b2', 'ee'].map(
-  (pair) => `sha256:${pair.repeat(32)}`,
-) as [string, string, string];
+const [indexDigest, platformDigest, foreignDigest] = ['b1', 'b2', 'ee'].map((pair) => `sha256:${pair.repeat(32)}`) as [
+  string,
+  string,
+  string,
+];
 const repository = 'registry.example:5000/letterlock/agent';
 const sign = (n: number, signer = key): string =>
   signRelease(signer, { n, version: '1.0.0', iat: 1, server: [foreignDigest], agent: [indexDigest, platformDigest] });

@@ -84,7 +84,7 @@ describe('a change of the admins', () => {
     const oldKek = barrier.kek;
     expect(() =>
       decryptRecord({ termKeyOf: () => oldKek, path: 'sys/keyring', record: stored, generation: 2 }),
-    ).toThrow();
+    ).toThrow(expect.objectContaining({ reason: 'storage_integrity' }));
     await expect(read(old, 'test/after')).rejects.toMatchObject(refusal('unavailable', 'key_not_received'));
   });
 

@@ -45,7 +45,10 @@ type Named = readonly { readonly name: string }[];
  * Caches why the service would refuse each pod's agent, per version of the pod object. The cache is needed because a
  * binding evaluates all of its pods whenever one of them changes.
  */
-const refusals = new WeakMap<CachedPod, { readonly forms: AcceptedAgentConfigs; readonly refusal: ObservedRefusal | undefined }>();
+const refusals = new WeakMap<
+  CachedPod,
+  { readonly forms: AcceptedAgentConfigs; readonly refusal: ObservedRefusal | undefined }
+>();
 
 /**
  * Returns why the service would refuse to enrol a pod's agent, or undefined if the service would accept the agent.
