@@ -21,6 +21,8 @@ const rep = 'A'.repeat(11);
 /** Writes the log of one replica, with 100 seconds between records. */
 class Log {
   readonly lines: string[] = [];
+  /** Moves the time of the following records. */
+  clockOffset = 0;
   #run = new AuditRun();
   #seq = 0;
   #head: { readonly n: number; readonly prev?: string } = { n: 1 };
@@ -34,7 +36,7 @@ class Log {
       const line = canonicalize({
         ...caller,
         act: name,
-        at: seq * 100,
+        at: seq * 100 + this.clockOffset,
         obj: object,
         outcome,
         rep,
@@ -82,6 +84,13 @@ describe('NewerTrail', () => {
     const { changes, findings } = read(lines, 1);
     expect(changes).toMatchObject([{ act: 'identity.revoke', isVerified }]);
     expect(findings).toHaveLength(isVerified ? 0 : 1);
+  });
+
+  test('lists a change after the backup although a record in the backup has a later time', () => {
+    const log = new Log().record('grant.put', `grant/${id}`, { path: 'team', verbs: ['read'], who: id }).sign();
+    log.clockOffset = -250;
+    log.record('grant.delete', `grant/${id}`, { path: 'team', who: id }).sign();
+    expect(read(log.lines, 1).changes).toMatchObject([{ act: 'grant.delete' }]);
   });
 
   test('accepts the checkpoints of an instance key that was replaced before the backup', () => {

@@ -123,17 +123,20 @@ export class NewerTrail {
         }
       }
     }
+    const isAfterBackup = ({ rep, seq }: AuditRecordClaims): boolean => seq > (backedUp.get(rep) ?? 0);
     const records = this.#replicas
       .values()
       .flatMap((lines) => lines.values().flatMap((each) => each))
       .flatMap((line) => {
         const { record } = line;
         if (record === undefined) return [];
-        const isUndone = !stored.has(line) && record.seq > (backedUp.get(record.rep) ?? 0);
+        const isUndone = !stored.has(line) && isAfterBackup(record);
         return [{ ...record, isVerified: verified.has(line), isUndone }];
       })
       .toArray()
-      .toSorted((a, b) => a.at - b.at || a.seq - b.seq);
+      // Times do not order the records of different replicas exactly, and a record from the backup must never seem to
+      // replace a later change.
+      .toSorted((a, b) => Number(isAfterBackup(a)) - Number(isAfterBackup(b)) || a.at - b.at || a.seq - b.seq);
     const following = trusted.filter(({ n }) => n - 1 === afterCheckpoint).map(({ t }) => t);
     return {
       records,
