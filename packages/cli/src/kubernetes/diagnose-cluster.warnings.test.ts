@@ -43,8 +43,9 @@ describe('kubectl letterlock doctor', () => {
       objects: { ...healthy.objects, pods },
       documents: { [path(first)]: { status: 'ready' } },
     };
-    const readForwarded = async ({ pod }: { readonly pod: string }) => {
-      asked.push(pod);
+    const readForwarded = async (request: { readonly pod: string; readonly path: string }) => {
+      if (request.path !== '/readyz') return undefined;
+      asked.push(request.pod);
       return { status: 'ready', warnings: ['audit_sink'] };
     };
     const findings = await diagnoseCluster(Object.assign(fakeKubectl(cluster), { readForwarded }), () => now);

@@ -15,6 +15,9 @@ const packages = new URL('../../../', import.meta.url);
 const allowed: Readonly<Record<string, string>> = {
   'core/src/audit/checkpoints.ts': 'timestamps checkpoints; it deletes its own entry in the replica register',
   'core/src/seal/peers/start-records.ts': 'records when a replica process started',
+  'core/src/seal/quorum/complete-change.ts': 'records when a change of the admins was committed',
+  'core/src/seal/quorum/propose-change.ts': 'records when a change was approved; only a quorum deletes it',
+  'core/src/workloads/binding-keys/retained-bindings.ts': 'estimates the end of a retention period for a listing',
   'core/src/store/operation-ledger.ts': 'records when an operation was applied',
   'core/src/secrets/purge-secrets.ts': 'records when a version of an expired binding was destroyed',
   'core/src/secrets/secrets.ts':

@@ -29,6 +29,9 @@ export class ArmingStore implements Store {
   }
 
   transact(transaction: Transaction, options?: CallOptions): Promise<TransactionResponse> {
+    // A transaction that only reads is not the write under test.
+    if (transaction.then.every((operation) => operation.do === 'get'))
+      return this.#inner.transact(transaction, options);
     this.#injectFault?.();
     this.#injectFault = undefined;
     return this.#inner.transact(transaction, options);
