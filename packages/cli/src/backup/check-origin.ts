@@ -6,7 +6,7 @@
 import type { BackupHeader } from '@letterlock/crypto';
 import { CommandError } from '../errors/exit-status.ts';
 
-/** What is known about the installation that the target should hold. */
+/** The expected identity of the installation in the target store. */
 export interface Expected {
   /** The trust domain in the servers' configuration. */
   readonly trustDomain?: string | undefined;

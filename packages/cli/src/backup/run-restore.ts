@@ -11,7 +11,7 @@ import type { OpenedBackup } from './read-backup.ts';
 import { startServers, stopServers, waitFor, waitForServers } from './scale-servers.ts';
 import { saveStore } from './write-backup.ts';
 
-/** What the target holds before a restore. `lost` means that the bundled etcd can never regain its quorum. */
+/** The state of the target before a restore. `lost` means that the bundled etcd can never regain its quorum. */
 export type TargetContents = StoreContents | { readonly is: 'lost' };
 
 export interface RestorePlan {
@@ -50,7 +50,7 @@ export function needsSaving({ is }: TargetContents): boolean {
 }
 
 /**
- * Restores the backup. After a failure, the user is told which state the store and the servers are in.
+ * Restores the backup. After a failure, it reports the state of the store and the servers.
  * @throws CommandError
  */
 export async function runRestore(context: Context, plan: RestorePlan): Promise<Restored> {

@@ -15,7 +15,7 @@ export interface StoredInstallation {
   readonly admins: readonly string[];
 }
 
-/** What a store holds. `unreadable` means data without a readable seal configuration. */
+/** The kind of content in a store. `unreadable` means data without a readable seal configuration. */
 export type StoreContents =
   | { readonly is: 'empty' | 'unreadable' }
   | { readonly is: 'restoring'; readonly fingerprint: string | undefined }

@@ -27,7 +27,7 @@ export interface TrailRecord extends AuditRecordClaims {
   readonly isUndone: boolean;
 }
 
-/** What is known about the restored store. Without either field, every record counts as undone. */
+/** The position of the restored store in the checkpoint chain. Without either field, every record counts as undone. */
 export interface RestoredPosition {
   /** The number of the last checkpoint in the backup. */
   readonly afterCheckpoint?: number | undefined;

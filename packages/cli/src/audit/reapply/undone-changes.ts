@@ -35,7 +35,7 @@ interface Description {
   /** Names what the change acted on. A later change to the same subject replaces an earlier one. */
   readonly subject: string;
   readonly text: string;
-  /** Who can repeat the change. */
+  /** The people who can repeat the change, as text for the report. */
   readonly by: string;
   readonly command: string;
   readonly outcome?: Outcome;
