@@ -91,3 +91,11 @@ describe('decodeKeyring()', () => {
     expect(() => decodeKeyring(bytes)).toThrow(unreadable);
   });
 });
+
+test('a keyring has room for 509 changes of the admins, and refuses another', () => {
+  const options = { nowSeconds: 1_790_000_000, rotatesInstanceKey: false };
+  let keyring = createKeyring({ inst: 'A'.repeat(22), generation: 1, nowSeconds: options.nowSeconds });
+  for (let change = 0; change < 509; change += 1) keyring = keyring.createNext(options);
+  expect(decodeKeyring(keyring.encode().expose()).generation).toBe(510);
+  expect(() => keyring.createNext(options)).toThrow(expect.objectContaining({ reason: 'keyring_full' }));
+});
