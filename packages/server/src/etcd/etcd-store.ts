@@ -52,7 +52,7 @@ const loopbackForm = /^http:\/\/(?:localhost|127(?:\.\d{1,3}){3}):\d{1,5}$/;
 const secureForm = /^https:\/\/[A-Za-z0-9.[\]:-]+:\d{1,5}$/;
 
 /** The sub-prefix for the service's records, which separates them from the records of `EtcdMaintenance`. */
-const recordsFolder = 'r/';
+export const recordsFolder = 'r/';
 
 export class EtcdStore implements Store {
   readonly members: readonly EtcdMember[];

@@ -4,20 +4,31 @@
  * @module
  */
 import type { X509Certificate } from 'node:crypto';
-import { MemoryStore, type MachineClock, type Entry, type Store } from '@letterlock/core';
+import {
+  announceWrites,
+  MemoryStore,
+  type MachineClock,
+  type Entry,
+  type Store,
+  type StoreChanges,
+} from '@letterlock/core';
 import { lifetimes } from '@letterlock/protocol';
 import type { Logger } from 'pino';
 import { repeat } from '../process/background.ts';
 import type { EtcdConfig, StoreConfig } from '../config/config.ts';
+import { EtcdChanges } from '../etcd/etcd-changes.ts';
 import { EtcdMaintenance, type MaintenanceReport } from '../etcd/etcd-maintenance.ts';
 import type { EtcdCredentials } from '../etcd/etcd-member.ts';
-import { EtcdStore } from '../etcd/etcd-store.ts';
+import { EtcdStore, recordsFolder } from '../etcd/etcd-store.ts';
 import { findOutdated } from '../etcd/etcd-version.ts';
+import { openWatch } from '../etcd/etcd-watch.ts';
 import { probeMembers, readMemberCertificate, type MemberHealth } from '../etcd/member-health.ts';
 import { readCaFile, readTlsFiles, TlsFiles } from '../tls/tls-files.ts';
 
 export interface OpenedStore {
   readonly store: Store;
+  /** Reports the writes of all replicas. */
+  readonly changes: StoreChanges;
   /**
    * Whether the stored data is lost when the process exits. If so, the service initialises itself at startup instead of
    * waiting for an admin.
@@ -78,6 +89,9 @@ export interface OpenStoreOptions {
   readonly decorate?: (store: Store) => Store;
 }
 
+/** A store as it was opened. `changes` is absent if only this process writes to the store. */
+type BareStore = Omit<OpenedStore, 'changes'> & Partial<Pick<OpenedStore, 'changes'>>;
+
 const maintainEveryMilliseconds = 60_000;
 const certificateCheckMilliseconds = 10_000;
 const probeEveryMilliseconds = 5000;
@@ -88,10 +102,12 @@ const probeEveryMilliseconds = 5000;
  */
 export function openStore(config: StoreConfig, options: OpenStoreOptions): OpenedStore {
   const opened = config.etcd === undefined ? openMemory() : openEtcd(config.etcd, options);
-  return { ...opened, store: options.decorate?.(opened.store) ?? opened.store };
+  const store = options.decorate?.(opened.store) ?? opened.store;
+  const { changes } = opened;
+  return { ...opened, ...(changes === undefined ? announceWrites(store) : { store, changes }) };
 }
 
-function openMemory(): OpenedStore {
+function openMemory(): BareStore {
   const store = new MemoryStore();
   return {
     store,
@@ -119,6 +135,17 @@ function openEtcd(config: EtcdConfig, { clock, log, ...options }: OpenStoreOptio
   let space: StoreSpace | undefined;
   let loggedVersion: string | undefined;
   const store = new EtcdStore({ endpoints, credentials, prefix });
+  const changes = new EtcdChanges({
+    openWatch: (request) =>
+      openWatch({
+        ...request,
+        endpoint: endpoints[store.choice.current]!,
+        credentials,
+        keyPrefix: prefix + recordsFolder,
+      }),
+    readRevision: async (signal) => (await store.range({ key: 'sys/schema' }, { signal })).revision,
+    log,
+  });
   const maintenance = new EtcdMaintenance({ members: store.members, choice: store.choice, clock, prefix });
   const maintaining = repeat({
     everyMilliseconds: maintainEveryMilliseconds,
@@ -173,6 +200,7 @@ function openEtcd(config: EtcdConfig, { clock, log, ...options }: OpenStoreOptio
   });
   return {
     store,
+    changes,
     isTransient: false,
     tombstoneSeconds: lifetimes.tombstoneDurable,
     certificate: () => credentials.certificate,
@@ -188,7 +216,7 @@ function openEtcd(config: EtcdConfig, { clock, log, ...options }: OpenStoreOptio
     },
     reopenFiles: () => following.runNow(),
     close: async () => {
-      await Promise.all([maintaining(), probing(), following()]);
+      await Promise.all([maintaining(), probing(), following(), changes.close()]);
       store.close();
     },
   };
