@@ -41,10 +41,11 @@ test('an internal error returns the request ID of its log line, is counted, and 
   store.shouldCorrupt = () => false;
   const { code, instance, detail } = JSON.parse(body) as ProblemDocument;
   expect({ status, code, detail }).toEqual({ status: 500, code: 'internal', detail: undefined });
-  // The periodic poll for other replicas' changes can hit the same error, and logs its own line.
+  // Background tasks can hit the same error. They log lines of their own, which have no request ID.
   const lines = server.logged
-    .filter((line) => line.includes('a defect') && !line.includes('changes by other replicas'))
-    .map((line) => JSON.parse(line) as object);
+    .filter((line) => line.includes('a defect'))
+    .map((line) => JSON.parse(line) as object)
+    .filter((line) => 'requestId' in line);
   expect(lines).toEqual([expect.objectContaining({ level: 'error', requestId: instance!.slice('urn:uuid:'.length) })]);
   const metrics = await (await fetch(`${server.healthOrigin}/metrics`)).text();
   expect(metrics).toContain('letterlock_http_requests_total{route="identity",status="500"} 1');
