@@ -5,7 +5,6 @@
  */
 import { match, strictEqual } from 'node:assert';
 import { once } from 'node:events';
-import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { generateSigningKey, signRelease } from '@letterlock/crypto';
 import {
@@ -17,8 +16,9 @@ import {
   waitForServers,
 } from '../04-durable/installation.ts';
 import { namespaceObject } from '../run/installation.ts';
+import { readNextCommand, runAs, startReader, waitForPodPassword, writePassword } from '../run/people.ts';
 import type { Step } from '../run/story.ts';
-import { account, bindingObject, readerPod, readPassword } from '../run/workloads.ts';
+import { account, bindingObject } from '../run/workloads.ts';
 import type { World } from '../run/world.ts';
 import { copyStore, replaceStore } from './store-copy.ts';
 import { shop } from './teardown.ts';
@@ -28,37 +28,9 @@ const deployment = 'deployment/letterlock-unsealer';
 const storage = ['etcd', 'kube-apiserver'] as const;
 const clients = ['kubelet', 'kube-scheduler', 'kube-controller-manager', 'kube-proxy', 'coredns'] as const;
 
-/** Runs `kubectl letterlock` with a person's key and home folder, and returns standard output and standard error. */
-function runAs(world: World, name: string, words: string, options: { status?: number; input?: string } = {}): string {
-  const { status: expected = 0, input = '' } = options;
-  const variables = { HOME: join(world.folder, 'home', name) };
-  const { status, stdout, stderr } = world.tryKubectl(`letterlock ${words} --key ${name}.key`, {
-    input,
-    variables,
-    seconds: 120,
-  });
-  strictEqual(status, expected, `"${words}", as ${name}, exited with ${status}\n${stdout}${stderr}`);
-  return `${stdout}${stderr}`;
-}
-
 function authorise(world: World, certificate: string): void {
   const output = runAs(world, 'anna', `quorum add-unsealer ${certificate}`);
-  runAs(world, 'ben', /kubectl letterlock (.+) --key KEY$/m.exec(output)![1]!);
-}
-
-function writePassword(world: World, password: string): void {
-  const words = `secret write db --binding ${shop}/orders-db --generate username:16 --from-file password=-`;
-  runAs(world, 'writer', words, { input: password });
-}
-
-async function waitForPassword(world: World, pod: string, password: string): Promise<void> {
-  await world.eventually(`${pod} did not have the password`, () => readPassword(world, shop, pod) === password, 180);
-}
-
-async function startReader(world: World, pod: string, password: string): Promise<void> {
-  const input = JSON.stringify(readerPod(await world.image('app'), shop, pod));
-  await world.eventually(`${pod} was not admitted`, () => world.tryKubectl('apply -f -', { input }).status === 0, 180);
-  await waitForPassword(world, pod, password);
+  runAs(world, 'ben', readNextCommand(output));
 }
 
 async function stopServers(world: World): Promise<void> {
@@ -132,8 +104,8 @@ export const steps: readonly Step[] = [
         bindingObject(shop, { namespace: shop, name: 'none' }, { writers }),
       ]);
       world.kubectl(`-n ${shop} wait --for=condition=Ready secretbinding/orders-db --timeout=90s`, { seconds: 95 });
-      writePassword(world, 'canary');
-      await startReader(world, 'running', 'canary');
+      writePassword(world, shop, 'canary');
+      await startReader(world, shop, 'running', 'canary');
       match(world.tryKubectl(`${namespaceFlag} exec ${deployment} -- /nodejs/bin/node -v`).stderr, /letterlock-exec/);
     },
   },
@@ -144,12 +116,12 @@ export const steps: readonly Step[] = [
       await stopServers(world);
       const start = Date.now();
       startServers(world);
-      await startReader(world, 'after-restart', 'canary');
+      await startReader(world, shop, 'after-restart', 'canary');
       world.note(`a new pod had the canary ${formatSince(start)} after the servers were recreated`);
       world.kubectl(`-n ${shop} delete pod after-restart --wait=false`);
       await waitForServers(world);
-      writePassword(world, 'second');
-      await waitForPassword(world, 'running', 'second');
+      writePassword(world, shop, 'second');
+      await waitForPodPassword(world, shop, 'running', 'second');
     },
   },
   {
@@ -174,7 +146,7 @@ export const steps: readonly Step[] = [
       // The other programs exit if the API server is not ready when they start, and the harness does not restart them.
       await Promise.all(storage.map((program) => world.start(program)));
       for (const program of clients) await world.start(program);
-      await startReader(world, 'after-cold-start', 'second');
+      await startReader(world, shop, 'after-cold-start', 'second');
       world.note(
         `a new pod had the secret ${formatSince(start)} after the start; ${killed.length} containers were killed`,
       );
@@ -237,7 +209,7 @@ export const steps: readonly Step[] = [
         await world.eventually('the unsealer was not ready', () => log.includes('ready:'));
         await stopServers(world);
         startServers(world);
-        await startReader(world, 'after-outside', 'second');
+        await startReader(world, shop, 'after-outside', 'second');
         await waitForServers(world);
         match(log, /unsealed letterlock-server-/);
         match(runAs(world, 'anna', 'seal'), /^unsealer +outside holds$/m);

@@ -4,7 +4,6 @@
  * @module
  */
 import { deepStrictEqual, match, notStrictEqual, strictEqual } from 'node:assert';
-import { join } from 'node:path';
 import {
   createDurableValues,
   helm,
@@ -14,30 +13,11 @@ import {
   waitForServers,
 } from '../04-durable/installation.ts';
 import { namespaceObject } from '../run/installation.ts';
+import { readNextCommand, runAs, startReader, waitForPodPassword, writePassword } from '../run/people.ts';
 import type { Step } from '../run/story.ts';
-import { account, bindingObject, readerPod, readPassword } from '../run/workloads.ts';
+import { account, bindingObject, readPassword } from '../run/workloads.ts';
 import type { World } from '../run/world.ts';
 import { shop } from './teardown.ts';
-
-/** Runs `kubectl letterlock` with a person's key and home folder, and returns standard output and standard error. */
-function runAs(world: World, name: string, words: string, options: { status?: number; input?: string } = {}): string {
-  const { status: expected = 0, input = '' } = options;
-  const variables = { HOME: join(world.folder, 'home', name) };
-  const { status, stdout, stderr } = world.tryKubectl(`letterlock ${words} --key ${name}.key`, {
-    input,
-    variables,
-    seconds: 120,
-  });
-  strictEqual(status, expected, `"${words}", as ${name}, exited with ${status}\n${stdout}${stderr}`);
-  return `${stdout}${stderr}`;
-}
-
-/** Returns the words of the command that an output tells the next admin to type. */
-function readNextCommand(output: string): string {
-  const words = /kubectl letterlock (.+) --key KEY$/m.exec(output)?.[1];
-  if (words === undefined) throw new Error(`The output names no command:\n${output}`);
-  return words;
-}
 
 /** Has two admins approve a change, and returns the command with which the new admins check their shares. */
 function approve(world: World, options: string, [first, second]: readonly [string, string]): string {
@@ -50,21 +30,6 @@ function unseal(world: World, [first, second]: readonly [string, string]): void 
   const output = runAs(world, second, 'unseal');
   for (const pod of servers) match(output, new RegExp(`^replica +${pod} unsealed`, 'm'));
   match(output, /The pod runs the pinned image/);
-}
-
-function writePassword(world: World, password: string): void {
-  const words = `secret write db --binding ${shop}/orders-db --generate username:16 --from-file password=-`;
-  runAs(world, 'writer', words, { input: password });
-}
-
-async function waitForPassword(world: World, pod: string, password: string): Promise<void> {
-  await world.eventually(`${pod} did not have the password`, () => readPassword(world, shop, pod) === password, 150);
-}
-
-async function startReader(world: World, pod: string, password: string): Promise<void> {
-  const input = JSON.stringify(readerPod(await world.image('app'), shop, pod));
-  await world.eventually(`${pod} was not admitted`, () => world.tryKubectl('apply -f -', { input }).status === 0);
-  await waitForPassword(world, pod, password);
 }
 
 async function waitForListening(world: World): Promise<void> {
@@ -103,8 +68,8 @@ export const steps: readonly Step[] = [
       const binding = bindingObject(shop, { namespace: shop, name: 'unused' }, { writers });
       world.apply([namespaceObject(shop), account(shop, 'orders'), binding]);
       world.kubectl(`-n ${shop} wait --for=condition=Ready secretbinding/orders-db --timeout=55s`);
-      writePassword(world, 'canary');
-      await startReader(world, 'running', 'canary');
+      writePassword(world, shop, 'canary');
+      await startReader(world, shop, 'running', 'canary');
     },
   },
   {
@@ -119,7 +84,7 @@ export const steps: readonly Step[] = [
       const start = performance.now();
       unseal(world, ['anna', 'ben']);
       const unsealed = performance.now();
-      await startReader(world, 'after-restart', 'canary');
+      await startReader(world, shop, 'after-restart', 'canary');
       const [commands, all] = [unsealed, performance.now()].map((time) => Math.round((time - start) / 1000));
       world.note(`time to recover: the two commands took ${commands} s, and a new pod had its secret after ${all} s`);
     },
@@ -137,8 +102,8 @@ export const steps: readonly Step[] = [
       match(runAs(world, 'anna', check), /^change +in force, and the keys are rotated$/m);
       world.note(`the five commands of the change took ${Math.round((performance.now() - start) / 1000)} s`);
       strictEqual(readPassword(world, shop, 'running'), 'canary');
-      writePassword(world, 'second');
-      await waitForPassword(world, 'running', 'second');
+      writePassword(world, shop, 'second');
+      await waitForPodPassword(world, shop, 'running', 'second');
       deepStrictEqual([listPods(world, 'server'), countRestarts(world)], before);
     },
   },
@@ -166,7 +131,7 @@ export const steps: readonly Step[] = [
       world.kubectl(`${namespaceFlag} delete pod -l app.kubernetes.io/component=server`, { seconds: 100 });
       await waitForListening(world);
       unseal(world, ['carla', 'dora']);
-      await startReader(world, 'after-rotation', 'second');
+      await startReader(world, shop, 'after-rotation', 'second');
     },
   },
 ];
