@@ -23,7 +23,7 @@ const initialState = { identities: [alice.keyset.jws], grants: [grant] };
 function registriesOf({ installation, clock }: Parameters<Ceremony['run']>[0], store: Store) {
   const { barrier, audit, inst } = installation.unsealed!;
   const common = { store, barrier, audit, clock };
-  const identities = new IdentityRegistry({ ...common, inst, admins: installation.admins(), authorities: [] });
+  const identities = new IdentityRegistry({ ...common, inst, installation, authorities: [] });
   return { store, barrier, identities, grants: new GrantRegistry(common) };
 }
 

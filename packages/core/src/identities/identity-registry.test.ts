@@ -431,6 +431,13 @@ describe('IdentityRegistry', () => {
     });
   });
 
+  test('refuses an admin’s approval once another replica has changed the admins', async () => {
+    const { jws } = fixture.sign('identity.put', { id: person.keyset.id });
+    await fixture.store.transact({ compare: [], then: [{ do: 'put', key: 'sys/epoch', value: Uint8Array.of(1) }] });
+    await expect(fixture.register(person.keyset, { t: 'op', jws })).rejects.toMatchObject({ code: 'unavailable' });
+    expect(await fixture.identities.find(person.keyset.id)).toBeUndefined();
+  });
+
   test('creates one identity from two concurrent registrations', async () => {
     await fixture.allow(person.keyset.id);
     const results = await Promise.all([fixture.register(person.keyset), fixture.register(person.keyset)]);

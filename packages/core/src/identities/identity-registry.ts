@@ -45,7 +45,12 @@ const cachedIdentities = 10_000;
 export interface IdentityRegistryOptions extends AuditedStore {
   /** The id of this installation. An admin's approval of a registration must contain this id. */
   readonly inst: string;
-  readonly admins: ReadonlyMap<string, KnownKey>;
+  /** Provides the current admins. They can change while the service stays unsealed, so never cache them. */
+  readonly installation: {
+    admins(): ReadonlyMap<string, KnownKey>;
+    /** Returns a transaction condition that fails once those admins have been replaced, even by another replica. */
+    requireAdminsUnchanged(): Compare;
+  };
   /** The CAs whose certificates entitle an identity to register. If the list is empty, no certificate does. */
   readonly authorities: CertificateAuthorities;
   /**
@@ -76,7 +81,7 @@ export class IdentityRegistry implements Directory {
    * Returns the public key of an active identity or an admin. The result is not a promise if the identity is cached.
    */
   find(id: string): Promise<KnownKey | undefined> | KnownKey | undefined {
-    const admin = this.#options.admins.get(id);
+    const admin = this.#options.installation.admins().get(id);
     if (admin !== undefined) return admin;
     const cached = this.#cache.get(id);
     return cached === undefined ? this.#load(id) : cached.known;
@@ -236,7 +241,7 @@ export class IdentityRegistry implements Directory {
     const { store, barrier, audit } = this.#options;
     // An admin's key cannot become an identity, because being an admin must never allow opening or reading secrets.
     // Admins have no keyset, and this registry can neither change nor revoke an admin.
-    if (this.#options.admins.has(id)) {
+    if (this.#options.installation.admins().has(id)) {
       const detail = 'An admin key cannot be used as an identity: use a different key to send, open or read secrets';
       throw new ProblemError('conflict', { reason: 'identity_is_admin', detail });
     }
@@ -259,10 +264,12 @@ export class IdentityRegistry implements Directory {
     return last.planned;
   }
 
-  #checkEvidence({ evidence }: RegisterRequest, id: string): Promise<VerifiedEvidence> {
-    const { admins, inst, clock, authorities, bindings } = this.#options;
-    const keys = new Map([...admins].map(([adminId, { verifyingKey }]) => [adminId, verifyingKey]));
-    return checkEvidence(evidence, { id, admins: keys, inst, clock, authorities, bindings });
+  async #checkEvidence({ evidence }: RegisterRequest, id: string): Promise<VerifiedEvidence> {
+    const { installation, inst, clock, authorities, bindings } = this.#options;
+    const admins = new Map([...installation.admins()].map(([adminId, { verifyingKey }]) => [adminId, verifyingKey]));
+    const adminsUnchanged = installation.requireAdminsUnchanged();
+    const verified = await checkEvidence(evidence, { id, admins, inst, clock, authorities, bindings });
+    return verified.kind === 'op' ? { kind: 'op', once: { ...verified.once, adminsUnchanged } } : verified;
   }
 
   get #nowSeconds(): number {

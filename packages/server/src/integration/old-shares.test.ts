@@ -1,5 +1,4 @@
 /** Plays the former admins, who have their shares, a backup from before they were replaced, and a later copy. @module */
-import { setTimeout as pause } from 'node:timers/promises';
 import { expect, jest, test } from '@jest/globals';
 import {
   BindingKeys,
@@ -13,29 +12,16 @@ import {
 import { FixedClock, liveBinding } from '@letterlock/core/testing';
 import { openWithShares } from '@letterlock/core/testing/stored-records';
 import {
-  decryptShare,
   encryptEnvelope,
   generateSigningKey,
   importVerifyingKey,
-  readCertificate,
-  shareAcknowledgement,
-  signOperation,
   verifyBindingKey,
   verifyEnvelopeKey,
 } from '@letterlock/crypto';
-import { encodeBase64url, type Operation, type QuorumStatusResponse } from '@letterlock/protocol';
 import type { KubernetesServices } from '../session/kubernetes-ports.ts';
 import { createFakeWorkloads } from '../testing/fake-workloads.ts';
-import type { TestClient } from '../testing/test-client.ts';
-import {
-  createAdmin,
-  createIdentity,
-  fetchUnsealStatus,
-  nowSeconds,
-  signAdminOperation,
-  startTestServer,
-  type TestServer,
-} from '../testing/test-server.ts';
+import { replaceAdmins } from '../testing/replace-admins.ts';
+import { createIdentity, nowSeconds, startTestServer } from '../testing/test-server.ts';
 
 async function readAll(store: Store): Promise<readonly Entry[]> {
   const entries: Entry[] = [];
@@ -49,28 +35,6 @@ async function toStore(entries: readonly Entry[]): Promise<Store> {
   const store = new MemoryStore();
   for (const { key, value } of entries) await store.transact({ compare: [], then: [{ do: 'put', key, value }] });
   return store;
-}
-
-/** Replaces all admins, and waits until the server has rotated its keys. */
-async function replaceAdmins(server: TestServer, client: TestClient): Promise<void> {
-  const admins = [createAdmin('dora'), createAdmin('emil')];
-  const { inst } = await fetchUnsealStatus(server, server.admins[0]!);
-  const certificates = admins.map(({ pem }) => encodeBase64url(readCertificate(pem).der));
-  const args = { admins: admins.map(({ id }) => id), certificates, gen: 1, k: 2, unsealers: [] };
-  const first = await signAdminOperation(server.admins[0]!, server, { op: 'quorum.change', args });
-  const payload = JSON.parse(Buffer.from(first.split('.')[1]!, 'base64url').toString()) as Operation;
-  const ops = server.admins.map(({ sig }) => signOperation(sig, payload));
-  expect((await client.send({ method: 'POST', path: '/v1/sys/op', body: { ops } })).status).toBe(200);
-  const readStatus = async ({ sig } = admins[0]!) =>
-    JSON.parse((await client.prove(sig, { method: 'GET', path: '/v1/sys/quorum' })).body) as QuorumStatusResponse;
-  for (const admin of admins) {
-    const { change } = await readStatus(admin);
-    using share = (await decryptShare(change!.share!, admin.enc, { inst, gen: 2 })).share;
-    const body = { ack: shareAcknowledgement(share, inst), change: change!.id };
-    await client.prove(admin.sig, { method: 'POST', path: '/v1/sys/quorum/check', body });
-  }
-  for (let status = await readStatus(); status.gen !== 2 || status.rotating === true; status = await readStatus())
-    await pause(200);
 }
 
 function canDecrypt(barrier: Barrier, path: string, value: Uint8Array): boolean {

@@ -28,7 +28,7 @@ export interface ServicesOptions {
   readonly config: Pick<Config, 'x509Authorities' | 'quotas'>;
   readonly storage: Pick<OpenedStore, 'store' | 'tombstoneSeconds'>;
   readonly clock: Clock;
-  readonly installation: Pick<Installation, 'admins' | 'requireAcknowledgedShares'>;
+  readonly installation: Pick<Installation, 'admins' | 'requireAdminsUnchanged' | 'requireAcknowledgedShares'>;
   /** Attests this server process. Absent if no attestor is configured. */
   readonly attestSelf?: (() => Promise<AttestedBoot>) | undefined;
 }
@@ -46,7 +46,7 @@ export function createServices(
   const identities = new IdentityRegistry({
     ...common,
     inst,
-    admins: installation.admins(),
+    installation,
     authorities: config.x509Authorities.map((pem) => readCertificate(pem).certificate),
     bindings: workloads?.bindings,
   });

@@ -22,7 +22,7 @@ import { FaultyStore } from '../../store/testing/faulty-store.ts';
 import { FixedClock } from '../../store/testing/fixed-clock.ts';
 import type { CertificateAuthorities } from '../evidence.ts';
 import { GrantRegistry } from '../grant-registry.ts';
-import { IdentityRegistry } from '../identity-registry.ts';
+import { IdentityRegistry, type IdentityRegistryOptions } from '../identity-registry.ts';
 import { OperationLedger, type OperationOnce } from '../../store/operation-ledger.ts';
 
 export class RegistryFixture {
@@ -54,7 +54,11 @@ export class RegistryFixture {
     const { barrier, audit, clock, inst, admin } = this;
     const admins = new Map([[admin.known.id, admin.known]]);
     const { bindings } = this;
-    return new IdentityRegistry({ store, barrier, audit, clock, inst, admins, authorities, bindings });
+    const installation: IdentityRegistryOptions['installation'] = {
+      admins: () => admins,
+      requireAdminsUnchanged: () => ({ key: 'sys/epoch', field: 'mod', is: '=', revision: 0 }),
+    };
+    return new IdentityRegistry({ store, barrier, audit, clock, inst, installation, authorities, bindings });
   }
 
   /**
