@@ -16,7 +16,6 @@ import { lifetimes } from '@letterlock/protocol';
 import type { Logger } from 'pino';
 import { repeat } from '../process/background.ts';
 import type { EtcdConfig, StoreConfig } from '../config/config.ts';
-import { EtcdChanges } from '../etcd/etcd-changes.ts';
 import { EtcdMaintenance, type MaintenanceReport } from '../etcd/etcd-maintenance.ts';
 import type { EtcdCredentials } from '../etcd/etcd-member.ts';
 import { EtcdStore, recordsFolder } from '../etcd/etcd-store.ts';
@@ -24,6 +23,7 @@ import { findOutdated } from '../etcd/etcd-version.ts';
 import { openWatch } from '../etcd/etcd-watch.ts';
 import { probeMembers, readMemberCertificate, type MemberHealth } from '../etcd/member-health.ts';
 import { readCaFile, readTlsFiles, TlsFiles } from '../tls/tls-files.ts';
+import { EtcdChanges } from './etcd-changes.ts';
 
 export interface OpenedStore {
   readonly store: Store;

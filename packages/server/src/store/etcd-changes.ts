@@ -7,7 +7,7 @@
 import { ChangeSubscribers, type ChangeListener, type StoreChanges } from '@letterlock/core';
 import type { Logger } from 'pino';
 import { repeat, type RunningTask } from '../process/background.ts';
-import type { EtcdWatch, EtcdWatchOptions } from './etcd-watch.ts';
+import type { EtcdWatch, EtcdWatchOptions } from '../etcd/etcd-watch.ts';
 
 /** The prefixes to watch, and the functions that receive the watch's results. */
 export type WatchRequest = Pick<EtcdWatchOptions, 'prefixes' | 'started' | 'changed' | 'failed'>;
