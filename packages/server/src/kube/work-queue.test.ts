@@ -69,6 +69,16 @@ describe('WorkQueue', () => {
     expect(started).toEqual(['shop/db']);
   });
 
+  test('runs each delayed key at its own time, and earlier if it is added again without a delay', async () => {
+    const times: string[] = [];
+    const { queue, clock, pass } = open((key) => void times.push(`${key} ${clock.milliseconds}`));
+    for (const [name, delay] of Object.entries({ a: 900, b: 300, c: 600 })) queue.add(`shop/${name}`, delay);
+    await pass(400);
+    queue.add('shop/a');
+    await pass(1000);
+    expect(times).toEqual(['shop/b 300', 'shop/a 400', 'shop/c 600']);
+  });
+
   test('does not run a queued key that was removed', async () => {
     const { queue, started, pass } = open();
     for (const name of ['a', 'b', 'c', 'd', 'e', 'f']) queue.add(`shop/${name}`);

@@ -37,6 +37,8 @@ export class WorkQueue {
   readonly #failures = new Map<string, number>();
   /** The start time of each run that began within the last second, by queue key, oldest first. */
   readonly #started = new Map<string, number>();
+  /** No waiting key can start before this time, so a tick before it need not visit them. */
+  #nextDueMilliseconds = Infinity;
 
   constructor(options: WorkQueueOptions) {
     this.#options = options;
@@ -52,6 +54,7 @@ export class WorkQueue {
     const earliest = (this.#started.get(key) ?? -Infinity) + everyMilliseconds;
     const at = Math.max(now + delayMilliseconds, earliest);
     this.#waiting.set(key, Math.min(at, this.#waiting.get(key) ?? Infinity));
+    this.#nextDueMilliseconds = Math.min(at, this.#nextDueMilliseconds);
   }
 
   /**
@@ -90,8 +93,13 @@ export class WorkQueue {
       if (at + everyMilliseconds > now) break;
       this.#started.delete(key);
     }
+    if (now < this.#nextDueMilliseconds) return;
+    this.#nextDueMilliseconds = Infinity;
     for (const [key, at] of this.#waiting) {
-      if (at > now || this.#running.has(key)) continue;
+      if (at > now || this.#running.has(key)) {
+        this.#nextDueMilliseconds = Math.min(at, this.#nextDueMilliseconds);
+        continue;
+      }
       this.#waiting.delete(key);
       const namespace = this.#options.getNamespace(key);
       const keys = this.#ready.get(namespace) ?? new Set<string>();
