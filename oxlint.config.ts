@@ -39,7 +39,7 @@ const coreFolders: Readonly<Record<string, Layer>> = {
   ca: { ...decisionLayer, modules: [protocol, crypto, '@peculiar/x509', 'reflect-metadata'] },
   workloads: {
     modules: [protocol, crypto],
-    folders: ['store', 'audit', 'proof', 'injection', 'ca', 'envelopes'],
+    folders: ['store', 'audit', 'proof', 'injection', 'ca', 'envelopes', 'secrets', 'wraps'],
     types: ['binding', 'policy', 'seal'],
   },
   injection: { modules: [protocol] },

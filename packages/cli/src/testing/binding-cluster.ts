@@ -71,7 +71,7 @@ export class BindingCluster implements AsyncDisposable {
       ...object,
       metadata: { ...defaults, ...object.metadata, generation: this.specs.length + 1 },
     };
-    this.#service.bindings.bindings.clear();
+    this.#service.bindings.clear();
     if (object === undefined) return;
     this.specs.push(object.spec);
     const binding = readBinding(this.binding);

@@ -106,7 +106,7 @@ export class BindingCommands implements AsyncDisposable {
 
   delete(name: string): void {
     this.bindings.delete(name);
-    this.#service.bindings.bindings.delete(`${namespace}/${name}`);
+    this.#service.bindings.delete(namespace, name);
   }
 
   /** Runs a command's logic with a session for a binding, and returns what the command would print. */

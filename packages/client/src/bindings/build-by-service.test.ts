@@ -271,7 +271,7 @@ describe('copying', () => {
 
   test('copies the retained values of a deleted binding if the destination allows it', async () => {
     const renamed = await createBinding(allowing());
-    world.fake.bindings.bindings.delete(`shop/${binding}`);
+    world.fake.bindings.delete('shop', binding);
     expect(await client().copyBindingSecret({ ...place(renamed), from: from() })).toMatchObject({ ver: 1 });
     expect(await orders.readAll(renamed, 'db')).toEqual(first);
   });

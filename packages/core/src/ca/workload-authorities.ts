@@ -48,8 +48,8 @@ export class WorkloadAuthorities implements Disposable {
   #bundleOffset = 0;
   #loaded: LoadedAuthorities | undefined;
   /**
-   * A cache of verified client certificates. A client's certificate is checked on every call, and once a second while
-   * an agent watches for changes. A cache entry is valid until the CAs change or the certificate expires.
+   * A cache of verified client certificates. A client's certificate is checked on every call, and whenever the agent's
+   * watch stream wakes. A cache entry is valid until the CAs change or the certificate expires.
    */
   readonly #parsed = new WeakMap<
     Uint8Array,

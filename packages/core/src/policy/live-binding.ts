@@ -28,6 +28,18 @@ export interface LiveBindings {
   readonly publisher?: PublisherScope | undefined;
 }
 
+/** A view of the bindings that also reports its changes, so that the agents' watch streams need not poll it. */
+export interface WatchedBindings extends LiveBindings {
+  /** Returns the bindings that name a ServiceAccount. The cost does not depend on the namespace's other bindings. */
+  listBindingsOf(namespace: string, serviceAccount: string): readonly LiveBinding[];
+  /** Calls the listener after each change that can affect what a pod may read, until the result is disposed of. */
+  subscribe(listener: (change: BindingsChange) => void): Disposable;
+}
+
+/** Names the pods that a change affects: one pod that has changed, or all pods of a ServiceAccount of a binding. */
+export type BindingsChange =
+  { readonly podUid: string } | { readonly namespace: string; readonly serviceAccount: string };
+
 export interface LiveBinding {
   readonly namespace: string;
   readonly name: string;

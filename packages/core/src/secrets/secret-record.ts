@@ -11,7 +11,7 @@ import {
   type CheckedEnvelope,
   type EnvelopeRecord,
 } from '../envelopes/envelope-record.ts';
-import { RecordKind } from '../store/index.ts';
+import { RecordKind, type Barrier } from '../store/index.ts';
 
 /**
  * The stored record of one version of a secret. The record remains after the content is deleted, so that the service
@@ -66,16 +66,24 @@ export function getParentPath(path: string): string | undefined {
 const child = object({ path: text(limits.secretPathBytes + 1), v: integer(1, 1), ver: optional(integer(1)) });
 export type Child = ReturnType<typeof child>;
 
+/** The path below which the entries of all folders are stored. */
+export const folderEntriesParent = 'secret/of';
+
 /**
  * Returns the `RecordKind` that reads and writes the entries of one folder. The folder's secrets and subfolders share
  * one prefix in the store, so a single range read lists both.
  */
 export function getFolderEntries(parent: string | undefined) {
   return new RecordKind(
-    `secret/of/${parent === undefined ? separator : toKeySegment(parent)}`,
+    `${folderEntriesParent}/${parent === undefined ? separator : toKeySegment(parent)}`,
     child,
     ({ path }: Pick<Child, 'path'>) => formatListedName(parent, path).replace('/', separator),
   );
+}
+
+/** Returns the store key of the entry that holds a secret's latest version number. */
+export function getLatestEntryKey(barrier: Barrier, path: string): string {
+  return getFolderEntries(getParentPath(path)).getKey(barrier, { path });
 }
 
 /** Returns an entry's name as a listing shows it. A folder's name ends with a slash. */

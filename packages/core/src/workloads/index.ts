@@ -4,6 +4,7 @@ export { findAgentRefusal } from './enrolment/decide-enrolment.ts';
 export { createKubernetesAttestor, type BootWitness } from './kubernetes-attestor.ts';
 export { readLivePod, type LivePod, type WorkloadWitness } from './enrolment/live-pod.ts';
 export type { EnrolmentAlarm } from './enrolment/suspicions.ts';
+export { WatchedRecords } from './watched-records.ts';
 export { WatchFreshness } from './watch-freshness.ts';
 export { BindingKeySweeper } from './binding-keys/binding-key-sweeper.ts';
 export { BindingKeys } from './binding-keys/binding-keys.ts';

@@ -82,8 +82,8 @@ export class Workloads {
   readonly #suspicions = new Suspicions();
   /**
    * Caches the agents' verified public keys (keysets) by the public key in the agent's certificate. The cache is needed
-   * because the service looks up an agent's keyset every second while that agent is watching for new versions of its
-   * secrets.
+   * because the service looks up an agent's keyset for each call, and each time that it evaluates the agent's watch
+   * stream.
    */
   readonly #keysets = new WeakMap<VerifyingKey, { readonly jws: string; readonly keyset: Keyset }>();
 

@@ -38,8 +38,11 @@ export interface ObservedWrap {
   readonly openedBy?: string | undefined;
 }
 
+/** The path below which the mappings of all bindings are stored. */
+export const placesParent = 'wrap/at';
+
 export function placePath(path: string): string {
-  return `wrap/at/${path}`;
+  return `${placesParent}/${path}`;
 }
 
 export function putPlace(barrier: Barrier, { at, id, path }: WrapRecord): Operation {

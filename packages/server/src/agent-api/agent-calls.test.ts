@@ -1,6 +1,23 @@
-import { describe, expect, test } from '@jest/globals';
-import { BindingKeys, NonceAuthority, SecondFactor, Secrets, type Wraps } from '@letterlock/core';
-import { FakeBindings, injectionSettings, liveBinding, reviewedPod, WorkloadsWorld } from '@letterlock/core/testing';
+import { afterEach, describe, expect, jest, test } from '@jest/globals';
+import {
+  announceWrites,
+  BindingKeys,
+  MemoryStore,
+  NonceAuthority,
+  SecondFactor,
+  Secrets,
+  WatchedRecords,
+  type Wraps,
+} from '@letterlock/core';
+import {
+  buildLivePod,
+  createWrapParty,
+  FakeBindings,
+  injectionSettings,
+  liveBinding,
+  reviewedPod,
+  WorkloadsWorld,
+} from '@letterlock/core/testing';
 import { createProof, hash43, importSealingKey, encryptEnvelope } from '@letterlock/crypto';
 import {
   canonicalize,
@@ -18,11 +35,18 @@ const { trustDomain } = injectionSettings;
 const token = 'the application’s token';
 const path = 'k8s/shop/orders-db/db';
 
+let closing = new AbortController();
+afterEach(() => {
+  closing.abort();
+  closing = new AbortController();
+});
+
 /**
  * Creates the agent calls on real core services. `gate.isOpen` is whether all admins have acknowledged their shares.
  */
 async function createCalls(gate: { readonly isOpen: boolean }) {
-  const world = await WorkloadsWorld.make();
+  const announcing = announceWrites(new MemoryStore());
+  const world = await WorkloadsWorld.make({}, announcing.store);
   const { clock, witness, store, barrier, audit, instanceKey } = world;
   witness.tokens.set(token, { facts: reviewedPod, audience: `letterlock-write:${trustDomain}` });
   const nonces = new NonceAuthority({ replicaId: new Uint8Array(8), clock });
@@ -48,6 +72,7 @@ async function createCalls(gate: { readonly isOpen: boolean }) {
     wraps: {} as Wraps,
     authorities: world.authorities,
     workloads: world.workloads,
+    watchedRecords: new WatchedRecords({ barrier, changes: announcing.changes }),
     secondFactor: new SecondFactor({ reviewer: witness, clock, trustDomain }),
     bindings: new FakeBindings(liveBinding({ writers })),
   };
@@ -66,7 +91,7 @@ async function createCalls(gate: { readonly isOpen: boolean }) {
     metrics: { proofFailed: () => undefined, secretChanged: (transition: string) => void counted.push(transition) },
     unsealed: () => unsealed,
   } as unknown as Services;
-  const calls = createAgentCalls(services, 5);
+  const calls = createAgentCalls(services, { closing: closing.signal, resyncMilliseconds: Infinity });
   const certificate = decodeBase64url((await world.enrol()).chain[0]!);
   const caller = { certificate, remoteAddress: '10.244.0.17' } as Parameters<typeof calls.watch>[0]['caller'];
   const { envelope } = await encryptEnvelope({
@@ -129,6 +154,7 @@ async function createCalls(gate: { readonly isOpen: boolean }) {
     await calls.watch(request, () => void onEvent((count += 1)), AbortSignal.timeout(5000));
   };
   return {
+    world,
     calls,
     caller,
     unsealed,
@@ -162,11 +188,46 @@ describe('createAgentCalls()', () => {
     expect(outcome === 'bad_envelope' ? undefined : outcome).toBe(code);
   });
 
-  test('closes a watch stream when its certificate expires', async () => {
-    const { watch, clock } = await createCalls({ isOpen: true });
+  test.each<{ name: string; change: (world: WorkloadsWorld) => unknown; reason: string }>([
+    { name: 'its certificate expires', change: ({ clock }) => clock.advance(3601), reason: 'cert_expired' },
+    {
+      name: 'its pod is deleted',
+      change: ({ workloads }) => workloads.podGone(reviewedPod.podUid),
+      reason: 'workload_revoked',
+    },
+    {
+      name: 'a restarted agent enrols another key',
+      change: (world) => {
+        world.show(buildLivePod({ agent: { container: 'containerd://next', restarts: 1 } }));
+        return world.enrol(createWrapParty());
+      },
+      reason: 'workload_revoked',
+    },
+  ])('closes a watch stream when $name', async ({ change, reason }) => {
+    const { watch, world } = await createCalls({ isOpen: true });
     // The second event marks the end of the initial state.
-    const watching = watch((count) => count === 2 && clock.advance(3601));
-    await expect(watching).rejects.toMatchObject({ code: 'bad_proof' });
+    const watching = watch((count) => count === 2 && change(world));
+    await expect(watching).rejects.toMatchObject({ code: 'bad_proof', reason });
+  });
+
+  test('announces a written version on a watch stream, and closes the stream at shutdown', async () => {
+    const { watch, call, envelope } = await createCalls({ isOpen: true });
+    let events = 0;
+    await watch((count) => {
+      events = count;
+      if (count === 2) void call('Write', envelope);
+      if (count === 3) closing.abort();
+    });
+    expect(events).toBe(3);
+  });
+
+  test("evaluates a watch stream without reading the namespace's other bindings", async () => {
+    const { watch, unsealed } = await createCalls({ isOpen: true });
+    const selectsPod = jest.fn(() => true);
+    unsealed.bindings.put(liveBinding({ name: 'other', serviceAccountNames: ['other'], selectsPod }));
+    const listBindings = jest.spyOn(unsealed.bindings, 'listBindings');
+    await watch((count) => count === 2 && closing.abort());
+    expect([listBindings.mock.calls, selectsPod.mock.calls]).toEqual([[], []]);
   });
 
   test("blocks a pod, or an unknown caller's address, after 20 failed proofs, but not other pods at that address", async () => {

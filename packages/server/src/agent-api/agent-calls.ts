@@ -22,7 +22,7 @@ import {
 } from '@letterlock/protocol';
 import type { AgentCall, AgentCalls, AgentMethod } from '../grpc/agent-service.ts';
 import type { GrpcCaller } from '../grpc/grpc-listener.ts';
-import { WatchHub } from './watch-hub.ts';
+import { WatchHub, type WatchHubOptions } from './watch-hub.ts';
 import type { SuccessResponse } from '../http/response.ts';
 import {
   acknowledgeWrap,
@@ -39,7 +39,7 @@ import type { Services, UnsealedServices } from '../http/ports.ts';
 
 /** The services of an unsealed server, including those for agents, which exist only in Kubernetes. */
 type AgentSession = UnsealedServices & {
-  readonly [N in 'authorities' | 'bindings' | 'workloads']-?: NonNullable<UnsealedServices[N]>;
+  readonly [N in 'authorities' | 'bindings' | 'watchedRecords' | 'workloads']-?: NonNullable<UnsealedServices[N]>;
 };
 
 function servesAgents(unsealed: UnsealedServices | undefined): unsealed is AgentSession {
@@ -47,9 +47,6 @@ function servesAgents(unsealed: UnsealedServices | undefined): unsealed is Agent
   // sealed.
   return unsealed?.authorities !== undefined && unsealed.workloads !== undefined && unsealed.bindings !== undefined;
 }
-
-/** The interval at which each agent's watch stream polls the store for new versions of secrets. */
-const watchMilliseconds = 1000;
 
 const authentication = 'proof';
 
@@ -83,7 +80,7 @@ async function store(
   throw new TypeError('Cannot store the envelope: the permission is neither secret.write nor wrap.store');
 }
 
-const endpoints: Readonly<Record<Exclude<AgentMethod, 'Write'>, Handler>> = {
+const endpoints: Readonly<Record<AgentMethod, Handler>> = {
   Renew: defineEndpoint(
     { authentication, request: renewRequest },
     {
@@ -103,6 +100,17 @@ const endpoints: Readonly<Record<Exclude<AgentMethod, 'Write'>, Handler>> = {
   Ack: defineEndpoint(
     { authentication, request: agentAcknowledgeRequest },
     { action: ({ id }: AgentAcknowledgeRequest) => ({ act: 'wrap.acknowledge', id }), run: acknowledgeWrap },
+  ),
+  Write: defineEndpoint(
+    { authentication, request: envelope },
+    {
+      read: parseProvenEnvelope,
+      action: ({ header: { id, path, wrt: writer, kind } }) => {
+        const act: 'secret.write' | 'wrap.store' = kind === 'kv' ? 'secret.write' : 'wrap.store';
+        return { act, id, path, writer };
+      },
+      run: store,
+    },
   ),
   Report: defineEndpoint(
     { authentication, request: agentReportRequest },
@@ -124,11 +132,16 @@ const endpoints: Readonly<Record<Exclude<AgentMethod, 'Write'>, Handler>> = {
   ),
 };
 
-/**
- * Creates the handlers for the agents' gRPC methods.
- * @param everyMilliseconds - The interval at which each watch stream polls for new versions.
- */
-export function createAgentCalls(services: Services, everyMilliseconds: number = watchMilliseconds): AgentCalls {
+export interface AgentCallsOptions extends Pick<WatchHubOptions, 'resyncMilliseconds'> {
+  /** Closes all watch streams. A stream never finishes by itself, so a shutdown would otherwise wait for its timeout. */
+  readonly closing?: AbortSignal;
+}
+
+/** Creates the handlers for the agents' gRPC methods. */
+export function createAgentCalls(
+  services: Services,
+  { closing, resyncMilliseconds }: AgentCallsOptions = {},
+): AgentCalls {
   const { nonces, clock, metrics, trustDomain } = services;
   const origins = [`grpc://${trustDomain}`];
   const agentServices: Services = { ...services, publicOrigins: () => origins };
@@ -166,24 +179,16 @@ export function createAgentCalls(services: Services, everyMilliseconds: number =
     return { unsealed, exchange: { services: agentServices, received, body, segments: {}, directory } };
   };
 
-  const hub = new WatchHub({ everyMilliseconds, isUnsealed: (unsealed) => services.unsealed() === unsealed });
-
-  const Write = defineEndpoint(
-    { authentication, request: envelope },
-    {
-      read: parseProvenEnvelope,
-      action: ({ header: { id, path, wrt: writer, kind } }) => {
-        const act: 'secret.write' | 'wrap.store' = kind === 'kv' ? 'secret.write' : 'wrap.store';
-        return { act, id, path, writer };
-      },
-      run: async (unsealed, permission, read, exchange) => {
-        const answer = await store(unsealed, permission, read, exchange);
-        hub.notifyWrite(read.header.path);
-        return answer;
-      },
-    },
-  );
-  const handlers: Readonly<Record<AgentMethod, Handler>> = { ...endpoints, Write };
+  /** The hub of the current session, which is created for the session's first watch stream. */
+  let current: { readonly session: AgentSession; readonly hub: WatchHub } | undefined;
+  closing?.addEventListener('abort', () => current?.hub.close(), { once: true });
+  const findHub = (session: AgentSession): WatchHub => {
+    const isUnsealed = (): boolean => services.unsealed() === session;
+    if (!isUnsealed()) throw new ProblemError('sealed');
+    if (current?.session !== session)
+      current = { session, hub: new WatchHub({ session, isUnsealed, clock, resyncMilliseconds }) };
+    return current.hub;
+  };
 
   return {
     issueNonce: () => nonces.issue(),
@@ -198,17 +203,22 @@ export function createAgentCalls(services: Services, everyMilliseconds: number =
       const proven = await authenticate(exchange, readClaims(emptyBody, call.body), authentication, directory);
       const { workload } = proven.caller;
       if (workload === undefined) throw new ProblemError('denied', { reason: 'not_a_workload' });
-      await hub.follow({
-        unsealed,
-        // Each poll checks again that the certificate is valid and that the pod has not been revoked.
+      if (closing?.aborted === true) return;
+      await findHub(unsealed).follow({
+        workload,
+        notAfter: authorities.parse(call.caller.certificate).notAfter,
+        // Each evaluation checks again that the certificate is valid and that the pod has not been revoked.
         isStillEnrolled: async () => {
           const svid = authorities.parse(call.caller.certificate);
           return (await workloads.createDirectory(svid).find(proven.caller.id)) !== undefined;
         },
-        permissions: () => {
-          if (!bindings.isCurrent()) throw new ProblemError('unavailable', { reason: 'watch_down' });
+        listSecrets: () => {
           const world = { grants: [], nowSeconds: clock.nowSeconds(), bindings };
-          return bindings.listBindings(workload.ns).flatMap((binding) =>
+          // `permit` makes the decision. Filtering first saves an error for each secret of a binding for other pods.
+          const candidates = bindings
+            .listBindingsOf(workload.ns, workload.sa)
+            .filter((binding) => binding.selectsPod(workload.pod));
+          return candidates.flatMap((binding) =>
             binding.secrets.flatMap(({ name }) => {
               const path = `k8s/${binding.namespace}/${binding.name}/${name}`;
               try {
@@ -225,6 +235,6 @@ export function createAgentCalls(services: Services, everyMilliseconds: number =
         signal,
       });
     },
-    handle: async (method, call) => (await handlers[method](receive(call).exchange)).body,
+    handle: async (method, call) => (await endpoints[method](receive(call).exchange)).body,
   };
 }

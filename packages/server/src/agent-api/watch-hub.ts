@@ -1,111 +1,107 @@
 /**
- * Notifies agents of new secret versions through their watch streams. Each stream polls the pod's bindings and secret
- * versions periodically, and also immediately after an agent writes a secret through this replica. A slow stream does
- * not delay the other streams.
+ * Keeps the agents' watch streams up to date. A stream sleeps until something that it depends on changes: its pod, a
+ * binding that names its ServiceAccount, or one of its stored records. The stream is then evaluated from the current
+ * state, so a notification carries no data and grants nothing. A slow resync covers a notification that was lost.
  * @module
  */
-import type { Keepers, LiveBinding, ReadPermission, Secrets, Wraps } from '@letterlock/core';
-import { canonicalBytes, ProblemError, type BindingDelivery, type WatchEvent } from '@letterlock/protocol';
+import type {
+  BindingsChange,
+  MachineClock,
+  Secrets,
+  WatchedBindings,
+  WatchedRecords,
+  WorkloadAuthorities,
+  Wraps,
+} from '@letterlock/core';
+import { isProblemError, ProblemError, type WorkloadIdentity } from '@letterlock/protocol';
+import { isOnce, StreamEvents, type StreamEventsOptions, type WatchedSecret, type Written } from './stream-events.ts';
+import { TopicIndex } from './topic-index.ts';
+import { WakeQueue } from './wake-queue.ts';
 
-/** The services that a watch stream polls. They exist from one unseal until the next seal. */
+/** The services that watch streams depend on. They exist from one unseal until the next seal. */
 export interface WatchedSession {
   readonly secrets: Pick<Secrets, 'latest'>;
   readonly wraps: Pick<Wraps, 'latest'>;
-  /** The service through which keepers pass keys to pods (for `keyHeldBy: Pod`), if that service is available. */
-  readonly keepers?: Pick<Keepers, 'findReadableVersion' | 'findPlans' | 'awaitWrite'> | undefined;
+  readonly keepers?: StreamEventsOptions['keepers'];
+  readonly watchedRecords: Pick<WatchedRecords, keyof WatchedRecords>;
+  readonly bindings: Pick<WatchedBindings, 'isCurrent' | 'subscribe'>;
+  readonly authorities: Pick<WorkloadAuthorities, 'seq'>;
 }
 
 export interface WatchHubOptions {
-  readonly everyMilliseconds: number;
+  readonly session: WatchedSession;
+  /** Returns whether the session is still in use, which means that the server has not been sealed since it began. */
+  readonly isUnsealed: () => boolean;
+  readonly clock: Pick<MachineClock, 'nowSeconds'>;
   /**
-   * Returns whether the given services are still in use, which means that the server has not been sealed since they
-   * were created.
+   * The mean time after which a stream is evaluated although nothing has woken it. Infinity turns that off. The default
+   * of five minutes makes the resync cheaper than the connections' keepalive pings.
    */
-  readonly isUnsealed: (unsealed: WatchedSession) => boolean;
+  readonly resyncMilliseconds?: number | undefined;
 }
 
-/** One secret that a pod may read. */
-export interface WatchedSecret {
-  readonly binding: LiveBinding;
-  readonly secret: string;
-  readonly permission: ReadPermission;
-}
-
-export interface WatchStream {
-  readonly unsealed: WatchedSession;
+export interface WatchStream extends Pick<StreamEventsOptions, 'wantsPlans' | 'emit'> {
+  readonly workload: Pick<WorkloadIdentity, 'ns' | 'sa' | 'pod'>;
+  /** When the agent's certificate expires, in Unix seconds. */
+  readonly notAfter: number;
   /**
    * Returns whether the pod is still enrolled.
-   * @throws ProblemError with the code `bad_proof` once the agent's certificate has expired.
+   * @throws ProblemError with the code `bad_proof` once the agent's certificate has expired or is no longer trusted.
    */
   readonly isStillEnrolled: () => Promise<boolean>;
-  /**
-   * Returns the secrets that the pod may read now. It is called for each poll.
-   * @throws ProblemError with the code `unavailable` if the cached bindings are stale.
-   */
-  readonly permissions: () => readonly WatchedSecret[];
-  /**
-   * Whether the agent wants to receive delivery plans (signed copies of a binding's settings, such as which files to
-   * write). An agent from a release without delivery plans would misread an event that carries a plan.
-   */
-  readonly wantsPlans?: boolean;
-  readonly emit: (event: WatchEvent) => void;
+  /** Returns the secrets that the pod may read now. */
+  readonly listSecrets: () => readonly WatchedSecret[];
   readonly signal: AbortSignal;
 }
 
+interface Follower {
+  readonly stream: WatchStream;
+  readonly events: StreamEvents;
+  readonly outcome: PromiseWithResolvers<void>;
+  /** The time of the next evaluation if nothing wakes the stream, on the clock of `performance.now()`. */
+  dueMilliseconds: number;
+  /** The number of evaluations since the last change that have found the pod waiting for a keeper. */
+  waits: number;
+}
+
+const defaultResyncMilliseconds = 300_000;
+/** The interval of the checks for which there is no notification. They read only memory. */
+const tickMilliseconds = 250;
 /**
- * The shorter polling interval that applies while a pod waits for a keeper to pass it a decryption key. The normal
- * interval resumes after ten seconds, because a running keeper would have responded within a second.
+ * The longest pause between evaluations while a pod waits for a keeper. The keeper's response wakes the stream, but an
+ * evaluation may have relied on a cached request that a keeper had just deleted, and must then repeat the request.
  */
-const keyPollMilliseconds = 400;
-const keeperWaitMilliseconds = 10_000;
-
-const noBytes = new Uint8Array(0);
-const endOfInitialState: WatchEvent = { binding: '', secret: '', version: 0, delivery: noBytes, wrap: '', keys: [] };
-const unwritten: Written = { version: 0, wrap: '' };
-
-/** Identifies a secret's current content: a version number or, for a one-time secret, the ID of its wrap. */
-type Written = Pick<WatchEvent, 'version' | 'wrap'>;
-
-/** The events and delivery plans that one watch stream has sent so far. */
-interface Sent {
-  /** A summary of the last event that was sent for each secret, by the secret's path. */
-  readonly secrets: Map<string, string>;
-  /**
-   * The delivery plans (signed copies of a binding's settings) that were sent to the agent, by binding name.
-   * `currentFor` holds the binding's UID and generation at the time when an up-to-date plan was last sent, and is
-   * undefined until then.
-   */
-  readonly plans: Map<string, { readonly signed: readonly string[]; readonly currentFor: string | undefined }>;
-}
-
-interface Poll {
-  readonly written: Promise<Written>;
-  readonly atMilliseconds: number;
-}
+const maxKeeperPauseMilliseconds = 60_000;
+/** The number of streams that are evaluated at once. Their reads fill two batches to etcd. */
+const maxEvaluations = 30;
+/** The number of evaluations that must find the store unavailable in a row before the queued streams are closed too. */
+const maxFailures = 2 * maxEvaluations;
 
 export class WatchHub {
   readonly #options: WatchHubOptions;
-  /** Recent poll results, by the secret's path. The streams of all pods of a binding share these results. */
-  readonly #polls = new Map<string, Poll>();
-  /**
-   * One callback for each watch stream that is sleeping between polls, which wakes that stream. A single shared promise
-   * would leak memory, because every `Promise.race` on it stays in memory until the promise settles.
-   */
-  readonly #pauses = new Set<() => void>();
-  #writes = 0;
+  readonly #followers = new Set<Follower>();
+  /** The streams by their pod's UID and by its enrolment record's key. A change to either concerns only that pod. */
+  readonly #byPod = new TopicIndex<Follower>();
+  readonly #byServiceAccount = new TopicIndex<Follower>();
+  /** The streams by the store keys and prefixes of their secrets' records. */
+  readonly #byRecord = new TopicIndex<Follower>();
+  readonly #queue = new WakeQueue<Follower>((follower) => this.#evaluate(follower), maxEvaluations);
+  /** The reads that the streams share, by store key. An entry lasts until its key changes or until the next tick. */
+  readonly #reads = new Map<string, Promise<Written>>();
+  readonly #resources = new DisposableStack();
+  #atLastTick: { readonly seconds: number; readonly seq: number };
+  #failures = 0;
 
+  /** Starts following the session's changes, until the server is sealed or `close` is called. */
   constructor(options: WatchHubOptions) {
     this.#options = options;
-  }
-
-  /**
-   * Wakes all agents' watch streams, so that they poll at once. Call it after a secret was written through this
-   * replica.
-   */
-  notifyWrite(path: string): void {
-    this.#polls.delete(path);
-    this.#writes += 1;
-    for (const end of this.#pauses) end();
+    const { watchedRecords, bindings, authorities } = options.session;
+    this.#atLastTick = { seconds: options.clock.nowSeconds(), seq: authorities.seq };
+    this.#resources.use(
+      watchedRecords.subscribe({ changed: ({ key }) => this.#recordChanged(key), missed: () => this.#wakeAll() }),
+    );
+    this.#resources.use(bindings.subscribe((change) => this.#bindingsChanged(change)));
+    this.#resources.adopt(setInterval(() => this.#tick(), tickMilliseconds).unref(), clearInterval);
   }
 
   /**
@@ -114,172 +110,160 @@ export class WatchHub {
    * @throws ProblemError with the code `sealed`, `unavailable`, or `bad_proof` if the pod has been revoked.
    */
   async follow(stream: WatchStream): Promise<void> {
-    const sent: Sent = { secrets: new Map(), plans: new Map() };
-    let isFirst = true;
-    let awaitsSince: number | undefined;
+    const { session, isUnsealed } = this.#options;
+    const { workload, signal, wantsPlans, emit } = stream;
+    if (!isUnsealed()) throw new ProblemError('sealed');
+    if (signal.aborted || this.#resources.disposed) return;
+    const events = new StreamEvents({
+      readLatest: (watched) => this.#readShared(watched),
+      keepers: session.keepers,
+      wantsPlans,
+      emit,
+      isClosed: () => !this.#followers.has(follower),
+    });
+    const follower: Follower = {
+      stream,
+      events,
+      outcome: Promise.withResolvers(),
+      dueMilliseconds: Infinity,
+      waits: 0,
+    };
+    this.#byPod.set(follower, [workload.pod, session.watchedRecords.getEnrolmentKey(workload.pod)]);
+    this.#byServiceAccount.set(follower, [`${workload.ns}/${workload.sa}`]);
+    this.#followers.add(follower);
+    signal.addEventListener('abort', () => this.#finish(follower), { once: true });
+    this.#queue.wakeNow(follower);
+    await follower.outcome.promise;
+  }
+
+  /** Closes all streams without an error, and stops following changes. */
+  close(): void {
+    this.#resources.dispose();
+    for (const follower of this.#followers) this.#finish(follower);
+  }
+
+  #recordChanged(key: string): void {
+    this.#reads.delete(key);
+    for (const follower of this.#byPod.find(key)) this.#queue.wakeNow(follower);
+    this.#wake(this.#byRecord.find(key));
+    for (let end = key.indexOf('/'); end !== -1; end = key.indexOf('/', end + 1)) {
+      this.#wake(this.#byRecord.find(key.slice(0, end + 1)));
+    }
+  }
+
+  #bindingsChanged(change: BindingsChange): void {
+    if ('podUid' in change) for (const follower of this.#byPod.find(change.podUid)) this.#queue.wakeNow(follower);
+    else this.#wake(this.#byServiceAccount.find(`${change.namespace}/${change.serviceAccount}`));
+  }
+
+  #wake(followers: Iterable<Follower>): void {
+    for (const follower of followers) {
+      follower.waits = 0;
+      this.#queue.wake(follower);
+    }
+  }
+
+  #wakeAll(): void {
+    this.#reads.clear();
+    for (const follower of this.#followers) this.#queue.wake(follower);
+  }
+
+  /** Notices sealing, stale bindings, a change of the CAs, and everything that depends on time. */
+  #tick(): void {
+    const { session, clock, isUnsealed } = this.#options;
+    this.#reads.clear();
+    const refusal = this.#findRefusal();
+    if (refusal !== undefined) {
+      for (const follower of this.#followers) this.#finish(follower, refusal);
+      if (!isUnsealed()) this.close();
+      return;
+    }
+    const before = this.#atLastTick;
+    const now = { seconds: clock.nowSeconds(), seq: session.authorities.seq };
+    this.#atLastTick = now;
+    // A certificate's CA may have been retired. If the clock was set back, a certificate may not be valid yet.
+    if (now.seq !== before.seq || now.seconds < before.seconds) this.#wakeAll();
+    const milliseconds = performance.now();
+    for (const follower of this.#followers) {
+      if (follower.dueMilliseconds <= milliseconds || follower.stream.notAfter < now.seconds)
+        this.#queue.wake(follower);
+    }
+  }
+
+  /** Returns the error with which all streams must close, if there is one. */
+  #findRefusal(): ProblemError | undefined {
+    const { session, isUnsealed } = this.#options;
+    if (!isUnsealed()) return new ProblemError('sealed');
+    return session.bindings.isCurrent() ? undefined : new ProblemError('unavailable', { reason: 'watch_down' });
+  }
+
+  async #evaluate(follower: Follower): Promise<void> {
+    const { stream, events } = follower;
+    follower.dueMilliseconds = Infinity;
     try {
-      while (!stream.signal.aborted) {
-        if (!this.#options.isUnsealed(stream.unsealed)) throw new ProblemError('sealed');
-        if (!(await stream.isStillEnrolled())) throw new ProblemError('bad_proof', { reason: 'workload_revoked' });
-        const writes = this.#writes;
-        const permissions = stream.permissions();
-        const paths = new Set(permissions.map(({ permission }) => permission.action.path));
-        if ([...sent.secrets.keys()].some((path) => !paths.has(path))) return;
-        let awaitsKey = false;
-        for (const secrets of Map.groupBy(permissions, ({ binding }) => binding.name).values()) {
-          awaitsKey = (await this.#sendChanges(stream, secrets, sent)) || awaitsKey;
-        }
-        awaitsSince = awaitsKey ? (awaitsSince ?? performance.now()) : undefined;
-        if (isFirst) stream.emit(endOfInitialState);
-        isFirst = false;
-        const isSoon = awaitsSince !== undefined && performance.now() - awaitsSince < keeperWaitMilliseconds;
-        const milliseconds = isSoon
-          ? Math.min(keyPollMilliseconds, this.#options.everyMilliseconds)
-          : this.#options.everyMilliseconds;
-        if (writes === this.#writes) await this.#pause(milliseconds, stream.signal);
+      if (!this.#options.isUnsealed()) throw new ProblemError('sealed');
+      if (!(await stream.isStillEnrolled())) throw new ProblemError('bad_proof', { reason: 'workload_revoked' });
+      this.#failures = 0;
+      const refusal = this.#findRefusal();
+      if (refusal !== undefined) throw refusal;
+      if (!this.#followers.has(follower)) return;
+      const secrets = stream.listSecrets();
+      if (events.hasLostAccess(secrets)) {
+        this.#finish(follower);
+        return;
       }
-    } finally {
-      // Remove the cached poll results for this stream's secrets, so that the cache does not grow forever. If another
-      // stream watches the same secret, that stream simply polls the store again.
-      for (const path of sent.secrets.keys()) this.#polls.delete(path);
-    }
-  }
-
-  /**
-   * Sends the agent an event for each secret of one binding that has changed since the last poll.
-   * @returns Whether the pod is still waiting for a keeper to pass it a decryption key or a delivery plan.
-   */
-  async #sendChanges(stream: WatchStream, secrets: readonly WatchedSecret[], sent: Sent): Promise<boolean> {
-    const events: WatchEvent[] = [];
-    let isWaiting = false;
-    for (const watched of secrets) {
-      const { event, isBehind } = await this.#findChange(stream, watched, sent);
-      if (event !== undefined) events.push(event);
-      isWaiting ||= isBehind;
-    }
-    // A keeper stores each decryption key together with a delivery plan (a signed copy of the binding's settings), and
-    // the agent needs the plan before the key. The keys were looked up above, so looking up the plans now finds the
-    // plan of every such key. Send the plans before the events that announce the keys.
-    const awaitsPlan = await sendPlans(stream, secrets[0]!, sent, events.length > 0);
-    if (!stream.signal.aborted) for (const event of events) stream.emit(event);
-    return isWaiting || awaitsPlan;
-  }
-
-  /**
-   * Returns the event to send if a secret has a new version or its binding has changed. `isBehind` is true if the pod
-   * does not have the decryption key for the latest version yet.
-   */
-  async #findChange(
-    stream: WatchStream,
-    watched: WatchedSecret,
-    sent: Sent,
-  ): Promise<{ readonly event?: WatchEvent; readonly isBehind: boolean }> {
-    const { binding, secret, permission } = watched;
-    const { version: latest, wrap } = await this.#pollCached(stream, watched);
-    const { delivery, ...restarts } = encodeDelivery(binding);
-    const { keys = [] } = binding.secrets.find((each) => each.name === secret) ?? {};
-    const description = `${wrap} ${keys.join()} ${restarts.restarts} ${Buffer.from(delivery).toString('latin1')}`;
-    const { path } = permission.action;
-    if (sent.secrets.get(path) === `${latest} ${description}` || stream.signal.aborted) return { isBehind: false };
-    const keepers = binding.keyHeldBy === 'Pod' ? stream.unsealed.keepers : undefined;
-    const opensOnce = isOnce(binding, secret);
-    if (opensOnce) await keepers?.awaitWrite(permission);
-    const needsKey = keepers !== undefined && !opensOnce && latest > 0;
-    // Announce the newest version that the pod can decrypt, even if a later version exists. A keeper needs time to pass
-    // each version's decryption key, so a frequently rewritten secret might otherwise never be delivered.
-    const readable = needsKey ? await keepers.findReadableVersion(permission, latest) : latest;
-    const isBehind = readable < latest;
-    const awaitsKey = isBehind && readable === 0;
-    const version = awaitsKey ? latest : readable;
-    const stamp = `${awaitsKey ? 'awaits ' : ''}${version} ${description}`;
-    if (sent.secrets.get(path) === stamp) return { isBehind };
-    sent.secrets.set(path, stamp);
-    const more = { ...restarts, ...(awaitsKey ? { awaitsKey } : {}) };
-    return { event: { binding: formatBindingName(binding), secret, version, delivery, wrap, keys, ...more }, isBehind };
-  }
-
-  async #pollCached({ unsealed }: WatchStream, watched: WatchedSecret): Promise<Written> {
-    const { path } = watched.permission.action;
-    const now = performance.now();
-    const known = this.#polls.get(path);
-    if (known !== undefined && now - known.atMilliseconds < this.#options.everyMilliseconds / 2) return known.written;
-    const poll = { written: readLatest(unsealed, watched), atMilliseconds: now };
-    this.#polls.set(path, poll);
-    try {
-      return await poll.written;
+      // Follow the records before reading them, so that no write can fall between the read and the subscription.
+      this.#byRecord.set(
+        follower,
+        secrets.flatMap((watched) => this.#listRecords(watched, stream.workload.pod)),
+      );
+      follower.waits = (await events.send(secrets)) ? follower.waits + 1 : 0;
+      follower.dueMilliseconds = performance.now() + this.#choosePause(follower.waits);
     } catch (error) {
-      if (this.#polls.get(path) === poll) this.#polls.delete(path);
-      throw error;
+      this.#finish(follower, error);
+      // Without this, each queued stream would wait for its own timeout before its agent could try another replica.
+      if (isProblemError(error) && error.code === 'unavailable' && (this.#failures += 1) >= maxFailures)
+        for (const queued of this.#queue.queued) this.#finish(queued, error);
     }
   }
 
-  async #pause(milliseconds: number, signal: AbortSignal): Promise<void> {
-    const { promise, resolve } = Promise.withResolvers<void>();
-    const end = (): void => resolve();
-    const timer = setTimeout(end, milliseconds);
-    signal.addEventListener('abort', end, { once: true });
-    this.#pauses.add(end);
-    await promise;
-    this.#pauses.delete(end);
-    clearTimeout(timer);
-    signal.removeEventListener('abort', end);
+  #choosePause(waits: number): number {
+    if (waits > 0) return Math.min(tickMilliseconds * 2 ** (waits - 1), maxKeeperPauseMilliseconds);
+    // The jitter spreads out the streams of agents that connected together, as they do after a restart.
+    return (this.#options.resyncMilliseconds ?? defaultResyncMilliseconds) * (0.5 + Math.random());
+  }
+
+  #listRecords(watched: WatchedSecret, podUid: string): readonly string[] {
+    const { watchedRecords } = this.#options.session;
+    const { path } = watched.permission.action;
+    const latest = watchedRecords.getLatestKey(path, isOnce(watched));
+    return watched.binding.keyHeldBy === 'Pod'
+      ? [latest, ...watchedRecords.listKeeperPrefixes(podUid, path)]
+      : [latest];
+  }
+
+  #readShared(watched: WatchedSecret): Promise<Written> {
+    const { session } = this.#options;
+    const key = session.watchedRecords.getLatestKey(watched.permission.action.path, isOnce(watched));
+    const shared = this.#reads.get(key);
+    if (shared !== undefined) return shared;
+    const read = readLatest(session, watched);
+    this.#reads.set(key, read);
+    read.catch(() => this.#reads.delete(key));
+    return read;
+  }
+
+  #finish(follower: Follower, error?: unknown): void {
+    this.#followers.delete(follower);
+    this.#queue.remove(follower);
+    for (const index of [this.#byPod, this.#byServiceAccount, this.#byRecord]) index.set(follower, []);
+    if (error === undefined) follower.outcome.resolve();
+    else follower.outcome.reject(error);
   }
 }
 
-/**
- * Sends the agent any delivery plans that it has not received yet. A delivery plan is a keeper's signed copy of the
- * binding's settings, such as which files to write.
- * @param hasChanged - Whether a secret has changed, in which case a keeper may have passed a new plan together with the
- * secret's decryption key.
- * @returns Whether the pod still needs a plan for the current generation of the binding.
- */
-async function sendPlans(
-  { unsealed: { keepers }, wantsPlans, emit, signal }: WatchStream,
-  { binding, permission }: WatchedSecret,
-  sent: Sent,
-  hasChanged: boolean,
-): Promise<boolean> {
-  // The watch stream carries only the delivery plans that keepers have signed. If a binding has no keepers, the
-  // secret's writer includes the plan in the encrypted secret instead.
-  const hasKeepers = binding.keyHeldBy === 'Pod' && (binding.holders ?? []).length > 0;
-  if (wantsPlans !== true || keepers === undefined || !hasKeepers) return false;
-  const state = `${binding.uid} ${binding.generation}`;
-  const { signed = [], currentFor } = sent.plans.get(binding.name) ?? {};
-  if (currentFor === state && !hasChanged) return false;
-  const { plans, isCurrent } = await keepers.findPlans(permission, binding);
-  sent.plans.set(binding.name, { signed: plans, currentFor: isCurrent ? state : undefined });
-  for (const plan of plans) {
-    if (!signed.includes(plan) && !signal.aborted)
-      emit({ ...endOfInitialState, binding: formatBindingName(binding), plan });
-  }
-  return !isCurrent;
-}
-
-const formatBindingName = ({ namespace, name }: LiveBinding): string => `${namespace}/${name}`;
-
-const isOnce = ({ secrets }: LiveBinding, secret: string): boolean =>
-  secrets.some(({ name, opens }) => name === secret && opens === 'Once');
-
-/**
- * Encodes a binding's delivery settings for a watch event. Agents of earlier releases do not understand
- * `onUpdate: Restart`, so that setting is sent in a separate field, `restarts`, which those agents ignore.
- */
-function encodeDelivery({
-  delivery,
-}: {
-  readonly delivery?: BindingDelivery;
-}): Pick<WatchEvent, 'delivery' | 'restarts'> {
-  if (delivery === undefined) return { delivery: noBytes };
-  if (delivery.on_update?.action !== 'Restart') return { delivery: canonicalBytes(delivery) };
-  const { on_update: _, ...others } = delivery;
-  return { delivery: canonicalBytes(others), restarts: true };
-}
-
-async function readLatest(
-  { secrets, wraps }: WatchedSession,
-  { binding, secret, permission }: WatchedSecret,
-): Promise<Written> {
-  if (!isOnce(binding, secret)) return { version: await secrets.latest(permission), wrap: '' };
-  const wrap = await wraps.latest(permission);
-  return wrap === undefined ? unwritten : { version: 1, wrap };
+async function readLatest({ secrets, wraps }: WatchedSession, watched: WatchedSecret): Promise<Written> {
+  if (!isOnce(watched)) return { version: await secrets.latest(watched.permission), wrap: '' };
+  const wrap = await wraps.latest(watched.permission);
+  return wrap === undefined ? { version: 0, wrap: '' } : { version: 1, wrap };
 }

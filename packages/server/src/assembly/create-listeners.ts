@@ -6,7 +6,7 @@
 import type { NonceAuthority } from '@letterlock/core';
 import { toVerifyingKey } from '@letterlock/crypto';
 import type { RunningAudit } from '../audit/run-audit.ts';
-import { createAgentService, type AgentCalls } from '../grpc/agent-service.ts';
+import { createAgentService } from '../grpc/agent-service.ts';
 import { createGrpcListener } from '../grpc/grpc-listener.ts';
 import { createPeerService } from '../grpc/peer-service.ts';
 import { createApi } from '../http/api.ts';
@@ -90,7 +90,7 @@ export function createListeners(dependencies: ListenersOptions): Listeners {
           services:
             workloadPorts === undefined
               ? [peers]
-              : [peers, createAgentService({ calls: endWatchesOn(closing.signal, createAgentCalls(services)), log })],
+              : [peers, createAgentService({ calls: createAgentCalls(services, { closing: closing.signal }), log })],
           log,
         });
   certificates.onChange(() => {
@@ -113,12 +113,4 @@ export function createListeners(dependencies: ListenersOptions): Listeners {
       await closed;
     },
   };
-}
-
-/**
- * Makes every watch stream stop when `closing` is aborted. A stream never finishes by itself, so every shutdown would
- * otherwise wait for the full drain timeout.
- */
-function endWatchesOn(closing: AbortSignal, calls: AgentCalls): AgentCalls {
-  return { ...calls, watch: (call, emit, signal) => calls.watch(call, emit, AbortSignal.any([signal, closing])) };
 }

@@ -34,11 +34,10 @@ function createView({ pod = {}, podMetadata = {}, bindingMetadata = {}, spec = {
       ...spec,
     },
   } as unknown as KubernetesObject;
+  const bindings = new ObjectStore<KubernetesObject>();
+  bindings.put(binding);
   return createBindingView({
-    bindings: {
-      get: (key) => (key === 'shop/db' ? binding : undefined),
-      in: (namespace) => (namespace === 'shop' ? [binding] : []),
-    },
+    bindings,
     pods,
     isCurrent: () => true,
     isListed: () => isListed,

@@ -11,11 +11,12 @@ import {
   withoutSharing,
   type Binding,
   type BindingMountSpec,
+  type BindingsChange,
   type InjectionContext,
   type CachedPod,
   type LiveBinding,
-  type LiveBindings,
   type PodSelection,
+  type WatchedBindings,
 } from '@letterlock/core';
 import { agentContainerName } from '@letterlock/protocol';
 import { getList, getField, type KubernetesObject } from '../kube/kubernetes-object.ts';
@@ -23,8 +24,9 @@ import type { ObjectStore } from '../kube/object-store.ts';
 
 type KnownBinding = LiveBinding & BindingMountSpec & Pick<Binding, 'podSelector'>;
 
-export interface BindingView extends LiveBindings {
+export interface BindingView extends WatchedBindings {
   readonly listBindings: (namespace: string) => readonly KnownBinding[];
+  readonly listBindingsOf: (namespace: string, serviceAccount: string) => readonly KnownBinding[];
   /** Returns the pods that a binding selects by ServiceAccount and labels, except terminating and finished pods. */
   findPods(binding: Binding): readonly CachedPod[];
   /** Returns the bindings that select a pod, even if the pod has finished. */
@@ -42,8 +44,8 @@ export interface BindingView extends LiveBindings {
 }
 
 export function createBindingView(options: {
-  readonly bindings: Pick<ObjectStore<KubernetesObject>, 'get' | 'in'>;
-  readonly pods: Pick<ObjectStore<CachedPod>, 'byUid' | 'in'>;
+  readonly bindings: Pick<ObjectStore<KubernetesObject>, 'get' | 'in' | 'createIndex' | 'onChange'>;
+  readonly pods: Pick<ObjectStore<CachedPod>, 'byUid' | 'in' | 'onChange'>;
   readonly isCurrent: () => boolean;
   /** Returns whether all SecretBindings have been listed at least once. */
   readonly isListed: () => boolean;
@@ -73,15 +75,46 @@ export function createBindingView(options: {
   };
   const bindingsIn = (namespace: string): readonly KnownBinding[] =>
     [...options.bindings.in(namespace)].flatMap((object) => toLiveBinding(object) ?? []);
+  const listServiceAccounts = (object: KubernetesObject | undefined): readonly string[] =>
+    toLiveBinding(object)?.serviceAccountNames ?? [];
+  const findByServiceAccount = options.bindings.createIndex((object) =>
+    listServiceAccounts(object).map((name) => `${object.metadata.namespace}/${name}`),
+  );
+  const listBindingsOf = (namespace: string, serviceAccount: string): readonly KnownBinding[] =>
+    [...findByServiceAccount(`${namespace}/${serviceAccount}`)].flatMap((object) => toLiveBinding(object) ?? []);
+  const listCandidates = ({ metadata, spec }: CachedPod): readonly KnownBinding[] => {
+    const name = getField(spec, 'serviceAccountName');
+    return listBindingsOf(metadata.namespace ?? '', typeof name === 'string' ? name : 'default');
+  };
+  const listeners = new Set<(change: BindingsChange) => void>();
+  const notify = (change: BindingsChange): void => {
+    for (const listener of listeners) listener(change);
+  };
+  options.bindings.onChange((before, after) => {
+    // The controller rewrites a binding's status whenever one of its pods changes. That must not wake all the others.
+    if (before !== undefined && after !== undefined && hasSameSpec(before, after)) return;
+    const { namespace = '' } = (after ?? before)!.metadata;
+    for (const serviceAccount of new Set([before, after].flatMap(listServiceAccounts)))
+      notify({ namespace, serviceAccount });
+  });
+  options.pods.onChange((before, after) => {
+    if (before?.metadata.resourceVersion === after?.metadata.resourceVersion) return;
+    notify({ podUid: (after ?? before)!.metadata.uid });
+  });
   return {
+    listBindingsOf,
+    subscribe(listener) {
+      listeners.add(listener);
+      return { [Symbol.dispose]: () => void listeners.delete(listener) };
+    },
     isCurrent: options.isCurrent,
     findBinding: (namespace, name) => toLiveBinding(options.bindings.get(`${namespace}/${name}`)),
     listBindings: bindingsIn,
     keepersTrustedBy: (podUid) => readObservedPod(options.pods.byUid(podUid))?.trustedKeys,
-    findBindings: (pod) => bindingsIn(pod.metadata.namespace ?? '').filter((binding) => isSelectedBy(binding, pod)),
+    findBindings: (pod) => listCandidates(pod).filter((binding) => isSelectedBy(binding, pod)),
     findMissedBindings: (pod) => {
       const { namespace = '' } = pod.metadata;
-      return bindingsIn(namespace).filter(
+      return listCandidates(pod).filter(
         (binding) => selectsPod(binding, namespace, pod) && !isSelectedBy(binding, pod),
       );
     },
@@ -90,6 +123,11 @@ export function createBindingView(options: {
     findPods: (binding) =>
       [...options.pods.in(binding.namespace)].filter((pod) => isLive(pod) && isSelectedBy(binding, pod)),
   };
+}
+
+/** Checks that two versions of a binding differ at most in their statuses and in metadata that no decision reads. */
+function hasSameSpec({ metadata: one }: KubernetesObject, { metadata: other }: KubernetesObject): boolean {
+  return one.generation === other.generation && one.deletionTimestamp === other.deletionTimestamp;
 }
 
 /**

@@ -4,7 +4,8 @@ import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { Metadata, type ServerWritableStream } from '@grpc/grpc-js';
 import { afterEach, describe, expect, test } from '@jest/globals';
-import type { LiveBinding, Permitted } from '@letterlock/core';
+import { ChangeSubscribers, WatchedRecords, type LiveBinding, type Permitted } from '@letterlock/core';
+import { FakeBarrier, FakeBindings, FixedClock } from '@letterlock/core/testing';
 import { encodeDocument } from '@letterlock/protocol';
 import { createLog } from '../process/log.ts';
 import { createAgentService } from './agent-service.ts';
@@ -12,11 +13,19 @@ import { WatchHub, type WatchedSession } from '../agent-api/watch-hub.ts';
 
 type Stream = ServerWritableStream<Buffer, Buffer>;
 
+const hubs: WatchHub[] = [];
+
 /** Creates a service whose pods may each read one secret, and counts its active streams. */
 function createService() {
   const facts = { following: 0, isAuthenticated: false };
-  const unsealed = { secrets: { latest: async () => 1 } } as unknown as WatchedSession;
-  const hub = new WatchHub({ everyMilliseconds: 1000, isUnsealed: () => true });
+  const session = {
+    secrets: { latest: async () => 1 },
+    watchedRecords: new WatchedRecords({ barrier: new FakeBarrier(), changes: new ChangeSubscribers() }),
+    bindings: new FakeBindings(),
+    authorities: { seq: 1 },
+  } as unknown as WatchedSession;
+  const hub = new WatchHub({ session, isUnsealed: () => true, clock: new FixedClock() });
+  hubs.push(hub);
   const binding = { namespace: 'shop', name: 'b', secrets: [{ name: 'db', opens: 'Unlimited' }] };
   const permission = { action: { act: 'secret.read', path: 'k8s/shop/b/db' } };
   const watched = {
@@ -31,10 +40,18 @@ function createService() {
       issueNonce: () => 'nonce',
       proofFailed: () => undefined,
       checkCaller: () => undefined,
-      watch: async (_, emit, signal) => {
+      watch: async ({ caller }, emit, signal) => {
         facts.following += 1;
         try {
-          await hub.follow({ unsealed, isStillEnrolled: async () => true, permissions: () => [watched], emit, signal });
+          await hub.follow({
+            workload: { ns: 'shop', sa: 'orders', pod: caller.thumbprint },
+            notAfter: Infinity,
+            wantsPlans: false,
+            isStillEnrolled: async () => true,
+            listSecrets: () => [watched],
+            emit,
+            signal,
+          });
         } finally {
           facts.following -= 1;
         }
@@ -55,6 +72,7 @@ const opened: EventEmitter[] = [];
 // Close the streams even after a failure, because an open stream would prevent the process from exiting.
 afterEach(() => {
   for (const stream of opened.splice(0)) stream.emit('close');
+  for (const hub of hubs.splice(0)) hub.close();
 });
 
 let pods = 0;

@@ -13,7 +13,6 @@ import type {
   IdentityRegistry,
   Installation,
   Keepers,
-  LiveBindings,
   NonceAuthority,
   OperationLedger,
   Releases,
@@ -22,6 +21,8 @@ import type {
   Secrets,
   Store,
   TokenWriters,
+  WatchedBindings,
+  WatchedRecords,
   WorkloadAuthorities,
   Workloads,
   Wraps,
@@ -42,7 +43,8 @@ export interface UnsealedServices {
   /** Looks up the public keys with which the server verifies callers' signatures. */
   readonly directory: Directory;
   /** The cached SecretBindings. This property and all properties below it are undefined outside Kubernetes. */
-  readonly bindings?: LiveBindings;
+  readonly bindings?: WatchedBindings;
+  readonly watchedRecords?: WatchedRecords;
   readonly workloads?: Workloads;
   readonly bindingKeys?: BindingKeys;
   readonly envelopeKeys?: EnvelopeKeys;

@@ -7,10 +7,10 @@ import type {
   BindingKeySweeper,
   EnrolmentAlarm,
   ImageApprovals,
-  LiveBindings,
   RestartPorts,
   RetainedBindings,
   TokenWriters,
+  WatchedBindings,
   WorkloadAuthorities,
   WorkloadLedger,
   Workloads,
@@ -29,7 +29,7 @@ export interface KubernetesPorts {
   readonly findSignedPod?: (token: string, audience: string) => Promise<string | undefined>;
   /** Resolves when the API server reports a change to the pod, or after one second. */
   readonly nextReport?: (podUid: string) => Promise<void>;
-  readonly bindings: LiveBindings;
+  readonly bindings: WatchedBindings;
   /** Returns the agent container specs that this server's webhook injects now, or injected in earlier releases. */
   readonly forms: () => AcceptedAgentConfigs;
   /**

@@ -11,13 +11,14 @@ import {
   RetainedBindings,
   SecondFactor,
   TokenWriters,
+  WatchedRecords,
   WorkloadLedger,
   Workloads,
   type BindingSupport,
   type BootKeys,
   type GuardedClock,
-  type LiveBindings,
   type Unsealed,
+  type WatchedBindings,
   type WorkloadAuthorities,
 } from '@letterlock/core';
 import { getVerifyingKey } from '@letterlock/crypto';
@@ -37,14 +38,15 @@ export interface OpenWorkloadsOptions {
   readonly clock: GuardedClock;
   readonly metrics: Pick<Metrics, 'enrolmentAlarmed'>;
   readonly certificates: Pick<ServedCertificates, 'hosts' | 'useChain'>;
-  readonly storage: Pick<OpenedStore, 'store'>;
+  readonly storage: Pick<OpenedStore, 'store' | 'changes'>;
   readonly ports: KubernetesPorts;
   /** Closes all connections from a pod that has been revoked. */
   readonly disconnect: (podUid: string) => void;
 }
 
 export interface WorkloadServices extends Omit<KubernetesServices, 'authorities'> {
-  readonly bindings: LiveBindings;
+  readonly bindings: WatchedBindings;
+  readonly watchedRecords: WatchedRecords;
   readonly support: BindingSupport;
   readonly envelopeKeys: EnvelopeKeys;
   readonly secondFactor: SecondFactor;
@@ -148,6 +150,7 @@ export function openWorkloads(
   return {
     ...services,
     bindings,
+    watchedRecords: new WatchedRecords({ barrier, changes: options.storage.changes }),
     envelopeKeys,
     support: { trustDomain, keys: bindingKeys, envelopeKeys },
     secondFactor,

@@ -80,6 +80,7 @@ export function createServices(
     directory: combineDirectories(identities, tokenWriters),
     workloads: workloads.workloads,
     bindings,
+    watchedRecords: workloads.watchedRecords,
     bindingKeys,
     envelopeKeys: workloads.envelopeKeys,
     keepers,

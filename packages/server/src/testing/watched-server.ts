@@ -113,6 +113,8 @@ await startServer(loadConfig({ flags }), {
       isCurrent: () => true,
       findBinding: (namespace, name) => (`${namespace}/${name}` === 'shop/kept' ? binding : undefined),
       listBindings: () => [binding],
+      listBindingsOf: () => [binding],
+      subscribe: () => new DisposableStack(),
     },
     forms: () => forms,
     checkSourceAddress: true,

@@ -275,7 +275,7 @@ export class Keepers {
   /**
    * Stores the calling pod's request for a keeper to send the decryption key of a secret.
    * @param compare - The conditions under which the request is stored. If a condition fails, nothing is stored until
-   * the service next checks the pod's secrets for new versions and calls this method again.
+   * the service next evaluates the pod's watch stream and calls this method again.
    */
   async #requestKey(
     { caller, action }: ReadPermission,
