@@ -42,6 +42,7 @@ const coreFolders: Readonly<Record<string, Layer>> = {
     folders: ['store', 'audit', 'proof', 'injection', 'ca', 'envelopes', 'secrets', 'wraps'],
     types: ['binding', 'policy', 'seal'],
   },
+  'status-feed': { modules: [protocol], folders: ['store', 'secrets', 'wraps', 'workloads'], types: ['binding'] },
   injection: { modules: [protocol] },
   binding: { modules: [protocol, crypto], folders: ['injection'], types: ['envelopes', 'policy'] },
 };

@@ -1,6 +1,6 @@
 /**
  * Measures the time to store a tenth of the SecretEnvelopes and then all of them, and the work that stored envelopes
- * cause while nothing changes. Each envelope has its own binding. Bindings are polled, so the idle work is measured
+ * cause while nothing changes. Each envelope has its own binding. Bindings cause work too, so the idle work is measured
  * twice: with the envelopes, and after deleting them, which leaves the bindings and their values in place.
  * @module
  */
@@ -66,7 +66,6 @@ async function run({ cluster, print, bindings, minutes }: BenchmarkOptions): Pro
     `${(many.count / few.count).toFixed(1)} times the envelopes took ${(many.seconds / few.seconds).toFixed(1)} times as long.`,
   );
 
-  // A multiple of the 15 seconds between two polls of a binding.
   const idleSeconds = minutes * 15;
   const withEnvelopes = await measureIdle(world, idleSeconds);
   for (const round of [0, 1, 2])

@@ -14,3 +14,4 @@ export * from './injection/index.ts';
 export * from './binding/index.ts';
 export * from './ca/index.ts';
 export * from './workloads/index.ts';
+export { StatusFeed, type StatusListener } from './status-feed/status-feed.ts';

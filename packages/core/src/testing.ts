@@ -38,6 +38,7 @@ export { EnvelopeWorld } from './secret-envelopes/testing/envelope-world.ts';
 export { FakeBindings, liveBinding } from './policy/testing/fake-bindings.ts';
 export { FakeTokenReviewer, refusedStatus, reviewedPod, reviewStatus } from './proof/testing/token-reviews.ts';
 export { admitRestrictedV2 } from './injection/testing/restricted-v2.ts';
+export { readerPod } from './workloads/testing/binding-world.ts';
 export { FakeWitness } from './workloads/testing/fake-witness.ts';
 export {
   FakeBootWitness,

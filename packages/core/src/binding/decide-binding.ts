@@ -1,5 +1,5 @@
 /**
- * Computes a SecretBinding's status and its next reconciliation time from the observed state, without side effects.
+ * Computes a SecretBinding's status from the observed state, without side effects.
  *
  * By default, the `Ready` condition does not wait for the secrets to be written. If it did, a pipeline that waits for
  * the binding to be ready before it writes the secret would never finish. `spec.readyWhen` overrides this default.
@@ -25,7 +25,6 @@ export interface BindingDecision {
   readonly status: Readonly<Record<string, unknown>> & { readonly conditions: readonly Condition[] };
   /** A problem that keeps all of the binding's pods from receiving their secrets, if there is one. */
   readonly waiting: Waiting | undefined;
-  readonly requeueAfterSeconds: number;
 }
 
 interface Verdict {
@@ -49,10 +48,6 @@ const receivers = {
   Pod: 'a keeper or, if it is a one-time secret, to the pod that opens it',
   Reader: 'every reader of the binding',
 } as const;
-
-/** The interval between reconciliations. The controller must poll, because writing a secret triggers no event. */
-const requeueSeconds = 15;
-const sealedRequeueSeconds = 5;
 
 const invalidBindingMessages: Readonly<Record<InvalidBindingReason, string>> = {
   CrossNamespaceForbidden:
@@ -80,7 +75,6 @@ export function decideInvalidBinding(
   return {
     status: { observedGeneration: context.generation, conditions: buildConditions(verdicts, context) },
     waiting: undefined,
-    requeueAfterSeconds: 600,
   };
 }
 
@@ -130,7 +124,6 @@ export function decideBinding(binding: Binding, observed: ObservedBinding): Bind
       ...(observed.secrets === undefined ? {} : { ...buildSummary(observed, rows), secrets: rows.map(buildSecretRow) }),
     },
     waiting,
-    requeueAfterSeconds: isKnown ? requeueSeconds : sealedRequeueSeconds,
   };
 }
 

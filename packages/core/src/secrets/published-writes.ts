@@ -1,7 +1,8 @@
 /**
  * Notifies the controller that a published secret was written. Any replica may handle the write, but only the leader
  * updates the binding's status, which the publisher watches. The write therefore stores a small record in its own
- * transaction, and the leader consumes that record.
+ * transaction. The leader polls for these records while its store reports no changes, and a leader of an earlier
+ * release always does.
  * @module
  */
 import { limits, object, text } from '@letterlock/protocol';

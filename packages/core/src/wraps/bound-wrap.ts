@@ -10,10 +10,12 @@ import {
   putRecord,
   readRecord,
   type Barrier,
+  type Compare,
   type Operation,
   type EncryptedStore,
   type Stored,
 } from '../store/index.ts';
+import { isLive } from './reduce-wrap.ts';
 import { openState, stateKey, type WrapRecord } from './wrap-record.ts';
 
 /**
@@ -72,4 +74,17 @@ export async function observeWrap({ store, barrier }: EncryptedStore, path: stri
   if (record === undefined) return undefined;
   const { state, at, by, writer, recipient, exp, claim } = record;
   return { state, at, by, storedAt: place.at, writer, recipient, exp, openedBy: claim?.reader };
+}
+
+/**
+ * Returns the condition that the one-time secret at a path is unchanged, or undefined if the path has no secret that can
+ * still be delivered.
+ * @throws 'unavailable'.
+ */
+export async function findLiveWrap({ store, barrier }: EncryptedStore, path: string): Promise<Compare | undefined> {
+  const { value: place } = await findPlace({ store, barrier }, path);
+  if (place === undefined) return undefined;
+  const key = stateKey(barrier, place.id);
+  const { record, revision } = openState(barrier, key, (await store.range({ key })).entries[0]);
+  return record !== undefined && isLive(record.state) ? { key, field: 'mod', is: '=', revision } : undefined;
 }

@@ -3,6 +3,7 @@
  * @module
  */
 import type {
+  Binding,
   InjectionSettings,
   CachedPod,
   EnvelopeOutcome,
@@ -15,6 +16,8 @@ import type {
   RetainedValues,
   RetentionSweep,
   SelectingBinding,
+  StatusFeed,
+  StatusListener,
   Store,
   AcceptedAgentConfigs,
 } from '@letterlock/core';
@@ -64,14 +67,11 @@ export interface UnsealedSources {
   readonly applyEnvelope: (request: EnvelopeRequest) => Promise<EnvelopeOutcome>;
   /** Passes the path of each published secret that was written since the last call to `notify`. */
   readonly consumePublishedWrites: (notify: (path: string) => void) => Promise<void>;
-  /**
-   * Reloads the store's records about pods, such as their enrolments and deliveries.
-   * @returns The UIDs of the pods whose records have changed.
-   */
-  readonly pollPodRecords: () => Promise<ReadonlySet<string>>;
+  /** Starts to report the writes to the store that affect the statuses of bindings and pods. */
+  readonly followStore: (listener: StatusListener) => StoreFeed;
   /**
    * Returns the stored records about one pod, such as its enrolment and the secrets that it has received. The result
-   * comes from a cache that `pollPodRecords` refreshes.
+   * comes from a cache that the `StoreFeed` updates.
    */
   readonly getPodRecords: (podUid: string) => ObservedRecords;
   /** Returns the data for the ConfigMap `letterlock-trust`, which agents use to verify the service. */
@@ -80,6 +80,9 @@ export interface UnsealedSources {
   readonly podGone: (uid: string) => Promise<void>;
   readonly podsListed: (uids: ReadonlySet<string>, startedSeconds: number) => Promise<void>;
 }
+
+/** The public members of the core package's `StatusFeed`. */
+export type StoreFeed = Pick<StatusFeed, keyof StatusFeed>;
 
 export interface PublicKeyMembers {
   readonly kty: string;
@@ -108,6 +111,11 @@ export interface ControllerOptions {
   readonly publisher?: PublisherScope | undefined;
   /** Whether bindings may use `shareEarlierValuesWith`, `recipients` and `allowCopyFrom`. The default is false. */
   readonly isSharingEnabled?: boolean | undefined;
+  /**
+   * The average interval at which the controller reads the store again although no change was reported. The default is
+   * ten minutes, because the resync only limits the effect of a bug. Infinity turns it off.
+   */
+  readonly resyncSeconds?: number | undefined;
   readonly events: EventRecorder;
   readonly nowSeconds: () => number;
   readonly monotonicSeconds: () => number;
@@ -131,6 +139,8 @@ export interface ControllerView {
   readonly readDeletions: () => Promise<NotedDeletions | undefined>;
   /** The last observed state of each binding, by `namespace/name`. */
   readonly observed: Map<string, SelectingBinding>;
+  /** A summary of the state that was last computed for the bindings of each pod. */
+  readonly reportedPods: WeakMap<CachedPod, unknown>;
   /** The UIDs of the pods that request the agent but do not have it. */
   readonly podsWithoutAgent: Set<string>;
   /**
@@ -143,6 +153,8 @@ export interface ControllerView {
    * @param key - The pod's `namespace/name`.
    */
   readonly queueRecipient: (key: string) => void;
+  /** Makes every later write to a binding's records queue the binding. Call it before reading those records. */
+  readonly trackBinding: (binding: Binding) => Promise<void>;
   /** Queues the SecretBinding with this `namespace/name` for reconciling. */
   readonly queueBinding: (key: string) => void;
   /**

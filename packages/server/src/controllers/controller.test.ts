@@ -1,5 +1,5 @@
 import { afterEach, describe, expect, test } from '@jest/globals';
-import { DeletionNotes, MemoryStore, type ObservedRecords } from '@letterlock/core';
+import { DeletionNotes, MemoryStore, type ObservedRecords, type StatusListener } from '@letterlock/core';
 import {
   agentImageDigest,
   injectionSettings,
@@ -39,6 +39,7 @@ function start() {
     secret: undefined as { version: number; recipients?: readonly string[] } | undefined,
   };
   const records = new Map<string, ObservedRecords>();
+  const listeners: StatusListener[] = [];
   const purged: string[] = [];
   const publishedWrites: string[] = [];
   const reported: string[] = [];
@@ -59,7 +60,16 @@ function start() {
       facts.isRetaining && !exists('db') ? [{ name: 'db', destroyAtSeconds: 1, secrets: [] }] : [],
     sweepKeys: async () => false,
     observeSecret: async () => facts.secret,
-    pollPodRecords: async () => new Set(records.keys()),
+    followStore: (listener) => {
+      listeners.push(listener);
+      return {
+        track: async () => undefined,
+        untrack: () => undefined,
+        checkLiveWraps: async () => undefined,
+        updateLedger: async (_, changed) => records.forEach((__, uid) => changed.add(uid)),
+        [Symbol.dispose]: () => undefined,
+      };
+    },
     getPodRecords: (uid) =>
       records.get(uid) ?? { keyset: undefined, chain: undefined, deliveries: [], keyRequests: [] },
     trust: () => ({ 'bundle.jws': facts.bundle }),
@@ -84,7 +94,7 @@ function start() {
     unsealed: () => (facts.isSealed ? undefined : sources),
   });
   running.push(controller);
-  return { api, store, clock, facts, records, controller, purged, reported, publishedWrites };
+  return { api, store, clock, facts, records, controller, purged, reported, publishedWrites, listeners };
 }
 
 const binding = (spec: object = {}) => ({
@@ -159,12 +169,16 @@ describe('the controller', () => {
     });
   });
 
-  test('reports the write of a published secret without waiting for the periodic reconciliation', async () => {
-    const { api, controller, facts, reported, publishedWrites } = start();
+  test('reports the write of a published secret at once while the store reports no changes', async () => {
+    const { api, controller, facts, reported, publishedWrites, listeners } = start();
     await api.send({ method: 'POST', path: bindings, body: binding() });
     controller.start();
-    // The first status update causes a second reconciliation. After that one, only the write can cause another.
+    // The first status update causes a second reconciliation.
     await until(() => reported.filter((line) => line === 'key made').length === 2);
+    // The first report of missed changes reconciles all bindings. The second has to wait for the next poll.
+    listeners[0]!.missed();
+    await until(() => reported.filter((line) => line === 'key made').length === 3);
+    listeners[0]!.missed();
     facts.secret = { version: 7 };
     publishedWrites.push('k8s/shop/db/db');
     const readStatus = async (): Promise<string> => JSON.stringify((await read(api, `${bindings}/db`))?.['status']);

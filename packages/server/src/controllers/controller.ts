@@ -1,7 +1,7 @@
 /**
- * Watches SecretBindings, SecretEnvelopes, pods, SecretRecipients and namespaces, and queues each change for the
- * reconcilers that it affects. The reconcilers are in the subfolders. Every replica watches, but only the leader
- * reconciles.
+ * Watches SecretBindings, SecretEnvelopes, pods, SecretRecipients, namespaces and the store, and queues each change for
+ * the reconcilers that it affects. The reconcilers are in the subfolders. Every replica watches Kubernetes, but only the
+ * leader watches the store and reconciles.
  * @module
  */
 import { trimPod, WatchFreshness, type CachedPod, type BindingClaim, type SelectingBinding } from '@letterlock/core';
@@ -17,6 +17,7 @@ import {
   type ControllerOptions,
   type ControllerView,
   type Reconcile,
+  type UnsealedSources,
 } from './controller-ports.ts';
 import { Informer } from '../kube/informer.ts';
 import { getObjectKey, withoutManagedFields, type KubernetesObject } from '../kube/kubernetes-object.ts';
@@ -33,17 +34,20 @@ import {
 } from './secret-envelope/cached-envelope.ts';
 import { EnvelopeIndex, getBindingKey } from './secret-envelope/envelope-index.ts';
 import { createEnvelopeReconciler } from './secret-envelope/envelope-reconciler.ts';
-import { createDeliveryPoll, createRecipientReconciler } from './secret-recipient/recipient-reconciler.ts';
+import { createRecipientReconciler } from './secret-recipient/recipient-reconciler.ts';
 import { createRetainedPublisher, type RetainedPublisher } from './retained-config-map/retained-reconciler.ts';
 import { createTaskScheduler, type TaskScheduler } from './periodic-tasks.ts';
+import { createLiveWrapCheck, StoreFollower } from './store-follower.ts';
 import { createStuckPodReconciler, mayBeStuck } from './stuck-pod/stuck-pod-reconciler.ts';
 import { createTrustReconciler, listNamespacesNeedingTrust } from './trust-config-map/trust-reconciler.ts';
 import { WorkQueue } from '../kube/work-queue.ts';
 
 const tickMilliseconds = 100;
+const defaultResyncSeconds = 600;
 /** A page of this many of the largest envelopes, each with kubectl's copy in an annotation, fits into one response. */
 const envelopesPerPage = 50;
 type Kind = 'binding' | 'envelope' | 'recipient' | 'trust' | 'retained' | 'left-out' | 'stuck';
+type Role = 'standby' | 'sealed leader' | 'unsealed leader';
 
 export class Controller {
   readonly world: BindingView;
@@ -64,6 +68,11 @@ export class Controller {
   readonly #deletions: DeletionRecorder;
   readonly #retained: RetainedPublisher;
   readonly #tasks: TaskScheduler;
+  /** The replica's role at the last tick. It is undefined until the first tick after `refresh`. */
+  #role: Role | undefined;
+  #follower: StoreFollower | undefined;
+  /** Resolves when the last follower that was stopped has finished reading. */
+  #followerStopped = Promise.resolve();
   #timer: NodeJS.Timeout | undefined;
   #isRunning = false;
   #hasBindings = false;
@@ -139,16 +148,25 @@ export class Controller {
       claims: this.#claims,
       readDeletions: () => this.#deletions.read(),
       observed: this.#observed,
+      reportedPods: new WeakMap(),
       podsWithoutAgent: this.#podsWithoutAgent,
       servingSinceSeconds: () => this.#servingSinceSeconds,
       queueRecipient: (key) => this.#enqueue('recipient', key),
+      trackBinding: async (binding) => this.#follower?.track(binding),
       queueBinding: (key) => this.#enqueue('binding', key),
       queueEnvelopes: (binding, secret) => this.#queueEnvelopes(binding, secret),
     };
     this.#view = view;
     this.#retained = createRetainedPublisher(view, (namespace) => this.#enqueue('retained', namespace));
+    const reconcileBinding = createBindingReconciler(view);
     const reconcilers: Readonly<Record<Kind, Reconcile>> = {
-      binding: createBindingReconciler(view),
+      binding: async (key) => {
+        const seconds = await reconcileBinding(key);
+        if (bindings.get(key) !== undefined) return Math.min(seconds ?? Infinity, this.#chooseResyncSeconds());
+        // The binding was deleted during the run, which may have tracked it again.
+        this.#follower?.untrack(key);
+        return undefined;
+      },
       envelope: createEnvelopeReconciler(view),
       recipient: createRecipientReconciler(view),
       trust: createTrustReconciler(view),
@@ -165,15 +183,13 @@ export class Controller {
       // Queue keys look like `binding shop/orders-db` or `trust shop`.
       getNamespace: (key) => key.slice(key.indexOf(' ') + 1).split('/')[0]!,
       nowMilliseconds: () => performance.now(),
-      isOpen: () => this.#isRunning && options.isLeading(),
+      isOpen: () =>
+        this.#isRunning && options.isLeading() && this.#role !== undefined && this.#follower?.isLoading !== true,
     });
-    const deliveryPoll = createDeliveryPoll(view, (pod) => {
-      this.#enqueue('recipient', getObjectKey(pod));
-      this.#queueBindings(pod);
-    });
-    const publishing = createPublishingTasks(options, view.queueBinding);
+    const wrapCheck = createLiveWrapCheck(() => this.#follower);
+    const publishing = createPublishingTasks(options, view.queueBinding, () => this.#follower?.isBehind === true);
     this.#tasks = createTaskScheduler(
-      [deliveryPoll, ...publishing, ...createCleanUpTasks(view, (deleted) => this.#retained.swept(deleted))],
+      [wrapCheck, ...publishing, ...createCleanUpTasks(view, (deleted) => this.#retained.swept(deleted))],
       log,
     );
   }
@@ -197,7 +213,8 @@ export class Controller {
     this.#servingSinceSeconds = this.#options.nowSeconds();
     this.#podTracker.requestFullReport();
     this.#pods.listAgain();
-    for (const object of this.#bindings.objects.all()) this.#enqueue('binding', getObjectKey(object));
+    // The next tick queues the bindings, after subscribing to the store with the keys of the new session.
+    this.#role = undefined;
     for (const envelope of this.#envelopes.objects.all()) this.#enqueue('envelope', getObjectKey(envelope));
     for (const pod of this.#pods.objects.all()) if (hasAgent(pod)) this.#enqueue('recipient', getObjectKey(pod));
     this.trustChanged();
@@ -216,6 +233,8 @@ export class Controller {
     this.#isRunning = false;
     clearInterval(this.#timer);
     await Promise.all(this.#informers.map((informer) => informer.stop()));
+    this.#stopFollowing();
+    await this.#followerStopped;
     await this.#tasks.settle();
     await this.#queue.settle();
     await this.#deletions.flush();
@@ -250,20 +269,63 @@ export class Controller {
 
   #tick(): void {
     void this.#deletions.flush();
-    if (!this.#options.isLeading()) return;
+    const isLeading = this.#options.isLeading();
+    const sources = isLeading ? this.#options.unsealed() : undefined;
+    const role = isLeading ? (sources === undefined ? 'sealed leader' : 'unsealed leader') : 'standby';
+    if (role !== this.#role) this.#changeRole(role, sources);
+    this.#follower?.tick();
     this.#queue.tick();
-    const sources = this.#options.unsealed();
     if (sources !== undefined) this.#tasks.tick(sources);
+  }
+
+  /** Follows the store only as an unsealed leader, and queues every binding, because earlier writes went unnoticed. */
+  #changeRole(role: Role, sources: UnsealedSources | undefined): void {
+    this.#role = role;
+    this.#stopFollowing();
+    this.#follower =
+      sources &&
+      new StoreFollower(sources, {
+        log: this.#options.log,
+        queueBinding: this.#view.queueBinding,
+        queueAllBindings: () => this.#queueAllBindings(),
+        recordsChanged: (uid) => this.#recordsChanged(uid),
+        chooseResyncSeconds: () => this.#chooseResyncSeconds(),
+        previous: this.#followerStopped,
+      });
+    this.#queueAllBindings();
+  }
+
+  #stopFollowing(): void {
+    if (this.#follower === undefined) return;
+    this.#follower[Symbol.dispose]();
+    this.#followerStopped = this.#follower.settle();
+    this.#follower = undefined;
+  }
+
+  /** Varies the interval by half in each direction, so that bindings that were queued together drift apart. */
+  #chooseResyncSeconds(): number {
+    return (this.#options.resyncSeconds ?? defaultResyncSeconds) * (0.5 + Math.random());
+  }
+
+  #queueAllBindings(): void {
+    for (const object of this.#bindings.objects.all()) this.#enqueue('binding', getObjectKey(object));
+  }
+
+  #recordsChanged(podUid: string): void {
+    const pod = this.#pods.objects.byUid(podUid);
+    if (pod === undefined) return;
+    this.#enqueue('recipient', getObjectKey(pod));
+    this.#queueBindings(pod);
   }
 
   #bindingChanged(object: KubernetesObject, before: KubernetesObject | undefined): void {
     if (before?.metadata.generation !== object.metadata.generation) {
+      this.#enqueue('trust', object.metadata.namespace ?? '');
       this.#queueRecipients(object);
       this.#queueEnvelopes(getObjectKey(object));
       this.#claimsChanged(object, this.#claims.put(object));
     }
     this.#enqueue('binding', getObjectKey(object));
-    this.#enqueue('trust', object.metadata.namespace ?? '');
     if (before !== undefined) return;
     this.#retained.created(object.metadata.namespace ?? '');
     if (this.#hasBindings) this.#deletions.created(object);
@@ -272,6 +334,7 @@ export class Controller {
   #bindingGone(object: KubernetesObject): void {
     const key = getObjectKey(object);
     this.#observed.delete(key);
+    this.#follower?.untrack(key);
     this.#deletions.deleted(object);
     this.#queue.forget(`binding ${key}`);
     this.#enqueue('retained', object.metadata.namespace ?? '');
@@ -341,6 +404,8 @@ export class Controller {
     if (before === undefined) this.#enqueue('trust', pod.metadata.namespace ?? '');
     this.#enqueue('recipient', getObjectKey(pod));
     this.#queueBindings(pod);
+    // A pod whose labels have changed may have left a binding.
+    if (before !== undefined) this.#queueBindings(before);
   }
 
   #podGone(pod: CachedPod): void {
@@ -364,10 +429,8 @@ export class Controller {
     if (mayNeedAgent(this.#view, pod)) this.#enqueue('left-out', getObjectKey(pod));
   }
 
-  /**
-   * Queues the bindings in a pod's namespace, because a binding's status reports the pods that are waiting for secrets.
-   */
-  #queueBindings({ metadata: { namespace = '' } }: CachedPod): void {
-    for (const object of this.#bindings.objects.in(namespace)) this.#enqueue('binding', getObjectKey(object));
+  /** Queues the bindings that select a pod, because a binding's status reports its pods. */
+  #queueBindings(pod: CachedPod): void {
+    for (const { namespace, name } of this.world.findBindings(pod)) this.#enqueue('binding', `${namespace}/${name}`);
   }
 }

@@ -40,7 +40,7 @@ export function createUnsealedSources(
     observeSecret: (path, opens) => (opens === 'Once' ? observeWrap(wraps, path) : observeVersion(secrets, path)),
     applyEnvelope: (request) => envelopes.apply(request),
     consumePublishedWrites: (notify) => secrets.consumePublishedWrites(notify),
-    pollPodRecords: () => ledger.refresh(),
+    followStore: (listener) => services.followStatus(listener),
     getPodRecords: (uid) => ledger.getRecords(uid),
     trust: () => ({
       [trustConfigMap.bundle]: authorities.bundle(),

@@ -9,6 +9,8 @@ import type {
   ImageApprovals,
   RestartPorts,
   RetainedBindings,
+  StatusFeed,
+  StatusListener,
   TokenWriters,
   WatchedBindings,
   WorkloadAuthorities,
@@ -59,6 +61,8 @@ export interface KubernetesServices {
   readonly workloads: Workloads;
   /** A read-only view of the stored records about pods, for status reporting. */
   readonly ledger: WorkloadLedger;
+  /** Starts to report the writes that affect statuses, and to keep `ledger` up to date. */
+  readonly followStatus: (listener: StatusListener) => StatusFeed;
   readonly tokenWriters: TokenWriters;
   readonly bindingKeys: BindingKeys;
   readonly keySweeper: BindingKeySweeper;

@@ -10,6 +10,7 @@ import {
   readImageApprovals,
   RetainedBindings,
   SecondFactor,
+  StatusFeed,
   TokenWriters,
   WatchedRecords,
   WorkloadLedger,
@@ -17,6 +18,7 @@ import {
   type BindingSupport,
   type BootKeys,
   type GuardedClock,
+  type StatusListener,
   type Unsealed,
   type WatchedBindings,
   type WorkloadAuthorities,
@@ -125,9 +127,12 @@ export function openWorkloads(
     },
   });
   const tokenWriters = new TokenWriters({ ...common, trustDomain, witness, secondFactor });
+  const ledger = new WorkloadLedger({ store, barrier });
   const services = {
     workloads,
-    ledger: new WorkloadLedger({ store, barrier }),
+    ledger,
+    followStatus: (listener: StatusListener) =>
+      new StatusFeed({ store, barrier, changes: options.storage.changes, ledger }, listener),
     tokenWriters,
     bindingKeys,
     retained,

@@ -19,6 +19,9 @@ export interface Generation {
   readonly open: () => OpeningKey;
 }
 
+/** The path below which the key pairs of all bindings are stored. */
+export const bindingKeysParent = 'bk';
+
 const header = object({ at: seconds, bnd: text(320), key: integer(1, 4096), n: integer(1), v: integer(1, 1) });
 
 /**
@@ -27,7 +30,7 @@ const header = object({ at: seconds, bnd: text(320), key: integer(1, 4096), n: i
  * @param binding - The binding, as `<namespace>/<name>`.
  */
 export function getBindingKeyPath(binding: string): string {
-  return `bk/${binding}`;
+  return `${bindingKeysParent}/${binding}`;
 }
 
 export function getGenerationsPrefix(barrier: Barrier, binding: string): string {

@@ -86,7 +86,8 @@ const retainedRecord = object({
   v: integer(1, 1),
 });
 type RetainedRecord = ReturnType<typeof retainedRecord>;
-const records = new RecordKind(
+/** The stored retention settings of all bindings. */
+export const retainedRecords = new RecordKind(
   'binding',
   retainedRecord,
   ({ ns, name }: Pick<RetainedRecord, 'ns' | 'name'>) => `${ns}/${name}`,
@@ -120,10 +121,10 @@ export class RetainedBindings {
    */
   async record({ namespace: ns, name, retainSeconds: retain, once }: RetainedBinding): Promise<void> {
     const record: RetainedRecord = { name, ns, once: once.toSorted(), retain, v: 1 };
-    const key = records.getKey(this.#options.barrier, record);
+    const key = retainedRecords.getKey(this.#options.barrier, record);
     const wanted = JSON.stringify(record);
     if (this.#known.get(key) === wanted) return;
-    const { value: found } = await records.read(this.#options, record);
+    const { value: found } = await retainedRecords.read(this.#options, record);
     if (JSON.stringify(found) !== wanted) await this.#put(record);
     this.#known.set(key, wanted);
   }
@@ -133,7 +134,7 @@ export class RetainedBindings {
    * @throws 'unavailable'
    */
   async *names(): AsyncIterable<string> {
-    for await (const { value } of records.every(this.#options)) yield `${value.ns}/${value.name}`;
+    for await (const { value } of retainedRecords.every(this.#options)) yield `${value.ns}/${value.name}`;
   }
 
   /**
@@ -141,7 +142,7 @@ export class RetainedBindings {
    * @throws 'unavailable'
    */
   async forget({ namespace: ns, name }: Pick<RetainedBinding, 'namespace' | 'name'>): Promise<void> {
-    const key = records.getKey(this.#options.barrier, { ns, name });
+    const key = retainedRecords.getKey(this.#options.barrier, { ns, name });
     this.#known.delete(key);
     await this.#options.store.transact({ compare: [], then: [{ do: 'delete', key }] });
   }
@@ -160,7 +161,7 @@ export class RetainedBindings {
     if (now === undefined) return purged;
     const sweptAt = await this.#readLastSweep();
     let isRetaining = false;
-    for await (const found of records.every(this.#options)) {
+    for await (const found of retainedRecords.every(this.#options)) {
       const { ns: namespace, name, once } = found.value;
       // Never purge a binding that exists. If it was deleted and then recreated, it takes over the retained secrets,
       // and the next call of `record()` clears its deletion time (`gone`).
@@ -203,7 +204,7 @@ export class RetainedBindings {
     const now = clock.certainSeconds();
     const sweptAt = await this.#readLastSweep();
     const listed: RetainedValues[] = [];
-    for await (const found of records.every(this.#options, namespace)) {
+    for await (const found of retainedRecords.every(this.#options, namespace)) {
       const { name, gone } = found.value;
       if (exists(name)) continue;
       const period = findPeriod(found.value, deletions, now ?? clock.nowSeconds(), sweptAt);
@@ -241,19 +242,19 @@ export class RetainedBindings {
   ): Promise<number | undefined> {
     if (record.gone === period.gone && record.retain === period.retain) return period.gone;
     const { store, barrier } = this.#options;
-    await store.transact({ compare: [unchanged], then: [records.put(barrier, { ...record, ...period })] });
+    await store.transact({ compare: [unchanged], then: [retainedRecords.put(barrier, { ...record, ...period })] });
     this.#known.delete(unchanged.key);
-    const { value: stored, unchanged: isSame } = await records.read(this.#options, record);
+    const { value: stored, unchanged: isSame } = await retainedRecords.read(this.#options, record);
     if (stored?.gone === undefined || !exists()) return stored?.gone;
     // The binding was recreated during the write, so `record()` may not have seen the deletion time. If that time
     // stayed, the next deletion would destroy the secrets too early.
-    await store.transact({ compare: [isSame], then: [records.put(barrier, { ...stored, gone: undefined })] });
+    await store.transact({ compare: [isSame], then: [retainedRecords.put(barrier, { ...stored, gone: undefined })] });
     return undefined;
   }
 
   async #put(record: RetainedRecord): Promise<void> {
     const { store, barrier } = this.#options;
-    await store.transact({ compare: [], then: [records.put(barrier, record)] });
+    await store.transact({ compare: [], then: [retainedRecords.put(barrier, record)] });
   }
 }
 

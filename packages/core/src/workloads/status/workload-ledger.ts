@@ -1,12 +1,12 @@
 /**
  * Caches the pods' stored keysets, certificates and deliveries, for the replica that writes the SecretRecipient
- * statuses. Each refresh picks up the changes of all replicas. No permission may depend on this cache.
+ * statuses. It holds the changes of all replicas. No permission may depend on this cache.
  * @module
  */
 import type { ObservedRecords } from '../../binding/observed-binding.ts';
 import { deliveries, type DeliveryRecord, keyRequests, type KeyRequest } from '../../envelopes/delivery-record.ts';
 import { planRequests, type PlanRequest } from '../../envelopes/plan-record.ts';
-import type { EncryptedStore } from '../../store/index.ts';
+import type { EncryptedStore, StoreChange } from '../../store/index.ts';
 import { agentProblems, type AgentProblemRecord } from './agent-problems.ts';
 import { RecordCache } from './record-cache.ts';
 import { chains, workloadRows, type ChainRecord, type WorkloadRow } from '../workload-record.ts';
@@ -18,6 +18,7 @@ export class WorkloadLedger {
   readonly #keyRequests: RecordCache<KeyRequest>;
   readonly #planRequests: RecordCache<PlanRequest>;
   readonly #problems: RecordCache<AgentProblemRecord>;
+  readonly #caches: readonly Pick<RecordCache<never>, 'prefix' | 'refresh' | 'apply'>[];
 
   constructor(place: EncryptedStore) {
     this.#rows = new RecordCache(place, workloadRows);
@@ -26,29 +27,35 @@ export class WorkloadLedger {
     this.#keyRequests = new RecordCache(place, keyRequests);
     this.#planRequests = new RecordCache(place, planRequests);
     this.#problems = new RecordCache(place, agentProblems);
+    this.#caches = [this.#rows, this.#chains, this.#deliveries, this.#keyRequests, this.#planRequests, this.#problems];
+  }
+
+  /** Lists the prefixes of the store keys of all cached records. */
+  listPrefixes(): readonly string[] {
+    return this.#caches.map(({ prefix }) => prefix);
   }
 
   /**
    * Reloads the cached records of all pods from the store. Calls must not overlap.
-   * @returns The UIDs of the pods whose records changed.
+   * @param changed - Receives the UIDs of the pods whose records changed, even if a later read fails.
+   * @returns The set `changed`.
    * @throws 'unavailable', 'internal'
    */
-  async refresh(): Promise<ReadonlySet<string>> {
-    const changed = new Set<string>();
-    for (const cache of [
-      this.#rows,
-      this.#chains,
-      this.#deliveries,
-      this.#keyRequests,
-      this.#planRequests,
-      this.#problems,
-    ]) {
-      await cache.refresh(changed);
-    }
+  async refresh(changed = new Set<string>()): Promise<ReadonlySet<string>> {
+    for (const cache of this.#caches) await cache.refresh(changed);
     return changed;
   }
 
-  /** Returns a pod's records as of the last refresh. */
+  /**
+   * Applies a reported change to one record. Do not call it during a refresh.
+   * @param changed - Receives the UID of the pod whose record changed.
+   * @throws 'internal'
+   */
+  apply(change: StoreChange, changed: Set<string>): void {
+    this.#caches.find(({ prefix }) => change.key.startsWith(prefix))?.apply(change, changed);
+  }
+
+  /** Returns a pod's records as of the last refresh or applied change. */
   getRecords(podUid: string): ObservedRecords {
     const [row] = this.#rows.listForPod(podUid);
     const [chain] = this.#chains.listForPod(podUid);

@@ -7,7 +7,6 @@
 import {
   decideBinding,
   decideInvalidBinding,
-  decideStuckPod,
   describeClaimConflict,
   findWaiting,
   readBinding,
@@ -15,7 +14,6 @@ import {
   type Binding,
   type Condition,
   type CachedPod,
-  type ObservedRecipient,
   type ObservedSecret,
   type RetainedBinding,
   type SelectingBinding,
@@ -25,6 +23,7 @@ import { buildApiPath } from '../../kube/api-client.ts';
 import { applyObject, writeFinalizers } from '../../kube/apply.ts';
 import { apiVersion, type ControllerView, type Reconcile, type UnsealedSources } from '../controller-ports.ts';
 import { isSame, getObjectKey, getList, getField, type KubernetesObject } from '../../kube/kubernetes-object.ts';
+import { reportPod, type ReportedPod } from '../secret-recipient/recipient-changes.ts';
 import { gatherRecipient, selectPod } from '../secret-recipient/recipient-reconciler.ts';
 import { readPublished, withoutPublished } from './publishing.ts';
 
@@ -34,7 +33,6 @@ const finalizer = `${kubernetesGroup}/purge`;
  * without purging its secrets.
  */
 const purgeTimeoutSeconds = 300;
-const purgeRetrySeconds = 5;
 
 /** Creates the SecretBinding reconciler. The reconciler's argument is a binding's `namespace/name`. */
 export function createBindingReconciler(view: ControllerView): Reconcile {
@@ -50,13 +48,14 @@ export function createBindingReconciler(view: ControllerView): Reconcile {
       const generation = object.metadata.generation ?? 0;
       const decision = decideInvalidBinding(binding.fault, { generation, nowSeconds: nowSeconds(), conditions });
       await applyStatus(object, decision.status);
-      return decision.requeueAfterSeconds;
+      return undefined;
     }
     if (binding.isTerminating) return finalise(object, binding);
     if (binding.deletionPolicy === 'Purge' && !(object.metadata.finalizers ?? []).includes(finalizer)) {
       await setFinalizers(object, [...(object.metadata.finalizers ?? []), finalizer]);
     }
     const sources = options.unsealed();
+    if (sources !== undefined) await view.trackBinding(binding);
     await sources?.retain(toRetainedBinding(binding));
     if (sources !== undefined && binding.deletionPolicy === 'Retain') await removeFinalizer(object);
     // Create an encryption key for the binding only if it has `keyHeldBy: Service`. In the other modes, pods or readers
@@ -82,12 +81,16 @@ export function createBindingReconciler(view: ControllerView): Reconcile {
     const keepers = binding.keyHeldBy === 'Pod' ? binding.holders : undefined;
     remember(key, { name, secrets, waiting: findWaiting(binding, { ...facts, recipients: pods }), keepers }, pods);
     const claimConflict = describeClaimConflict(binding, (secret) => claims.find(binding.namespace, secret));
-    const decision = decideBinding(binding, { ...facts, claimConflict, recipients: pods.flatMap(observeRecipient) });
+    const recipients = pods.flatMap((pod) => observeRecipient(pod, name));
+    const decision = decideBinding(binding, { ...facts, claimConflict, recipients });
     // The service cannot read the binding's public key from its store while it is sealed. Preserve the key that the
     // SecretBinding's status already shows.
     const preserved = isKeyHeldByService && current === undefined && formerKey !== undefined ? { publicKey } : {};
     await applyStatus(object, { ...preserved, ...decision.status });
-    return decision.requeueAfterSeconds;
+    // A problem of the whole binding, such as an unwritten secret, hides the problems of single pods.
+    if (decision.waiting !== undefined) return undefined;
+    const seconds = recipients.reduce((least, { recheckSeconds }) => Math.min(least, recheckSeconds), Infinity);
+    return seconds === Infinity ? undefined : seconds;
   };
 
   /**
@@ -97,12 +100,9 @@ export function createBindingReconciler(view: ControllerView): Reconcile {
     return world.findPods(binding).filter((pod) => selectPod(view, pod)?.bindings.includes(binding.name) === true);
   }
 
-  function observeRecipient(object: CachedPod): readonly ObservedRecipient[] {
+  function observeRecipient(object: CachedPod, binding: string): readonly ReportedPod[] {
     const gathered = gatherRecipient(view, object);
-    if (gathered === undefined) return [];
-    // The agent may have written its files although the application cannot start, so the pod must not count as served.
-    const stuck = decideStuckPod(object, (secret) => claims.find(gathered.pod.namespace, secret), nowSeconds());
-    return ['problem' in stuck ? { ...gathered.decision, waiting: stuck.problem } : gathered.decision];
+    return gathered === undefined ? [] : [reportPod(view, object, gathered, binding)];
   }
 
   /**
@@ -137,10 +137,11 @@ export function createBindingReconciler(view: ControllerView): Reconcile {
     if (!(object.metadata.finalizers ?? []).includes(finalizer)) return undefined;
     const sources = options.unsealed();
     const retained = toRetainedBinding(binding);
+    const secondsLeft = parseSeconds(object.metadata.deletionTimestamp) + purgeTimeoutSeconds - nowSeconds();
     if (sources !== undefined) {
       await (binding.deletionPolicy === 'Purge' ? sources.purge(retained) : sources.retain(retained));
-    } else if (nowSeconds() - parseSeconds(object.metadata.deletionTimestamp) < purgeTimeoutSeconds) {
-      return purgeRetrySeconds;
+    } else if (secondsLeft > 0) {
+      return secondsLeft;
     } else
       log.warn(
         { object: getObjectKey(object) },

@@ -9,17 +9,21 @@ import { getList, isRecord, type KubernetesObject } from '../../kube/kubernetes-
 import type { ControllerOptions } from '../controller-ports.ts';
 import type { PeriodicTask } from '../periodic-tasks.ts';
 
-/** The interval between checks for writes of published secrets. Each check is one read from the store. */
+/** The interval between checks for the notices of published writes, while the store reports no changes. */
 const checkEveryTicks = 2;
+/** The interval at which the notices are deleted at other times. */
+const deleteEveryTicks = 600;
 
 /**
- * Creates the task that queues a binding as soon as one of its published secrets is written. Without the task, the
- * status would show the new version only at the binding's next periodic reconciliation.
+ * Creates the tasks that consume the notice that each write of a published secret leaves in the store. While the store
+ * reports no changes, a notice queues the binding, so that the Secret need not wait for the next poll of all bindings.
  * @param queueBinding - Receives the binding's `namespace/name`.
+ * @param isBehind - Returns whether writes may have gone unreported.
  */
 export function createPublishingTasks(
   { publisher }: Pick<ControllerOptions, 'publisher'>,
   queueBinding: (key: string) => void,
+  isBehind: () => boolean,
 ): readonly PeriodicTask[] {
   if (publisher === undefined) return [];
   const notify = (path: string): void => {
@@ -27,7 +31,11 @@ export function createPublishingTasks(
     if (place !== undefined) queueBinding(`${place.namespace}/${place.binding}`);
   };
   const action = 'check for writes of published secrets';
-  return [{ action, everyTicks: checkEveryTicks, run: (sources) => sources.consumePublishedWrites(notify) }];
+  const consume: PeriodicTask['run'] = (sources) => sources.consumePublishedWrites(notify);
+  return [
+    { action, everyTicks: checkEveryTicks, run: async (sources) => isBehind() && consume(sources) },
+    { action, everyTicks: deleteEveryTicks, run: consume },
+  ];
 }
 
 /** Returns the Secrets that the publisher reports for a binding. */

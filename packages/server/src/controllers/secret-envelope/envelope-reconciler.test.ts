@@ -1,5 +1,5 @@
 import { afterAll, describe, expect, test } from '@jest/globals';
-import { SecretEnvelopes, type EnvelopeStatus } from '@letterlock/core';
+import { announceWrites, SecretEnvelopes, StatusFeed, WorkloadLedger, type EnvelopeStatus } from '@letterlock/core';
 import { EnvelopeWorld } from '@letterlock/core/testing';
 import { pino } from 'pino';
 import { ApiError, buildApiPath, contentTypes, type ApiClient } from '../../kube/api-client.ts';
@@ -21,7 +21,10 @@ afterAll(async () => {
 /** Starts the real controller and the real core logic on an in-memory API server and store. */
 function start(initial: { readonly hasDefinition?: boolean } = {}) {
   const fake = new FakeApi();
-  const world = new EnvelopeWorld();
+  const of = new EnvelopeWorld();
+  const { store, changes } = announceWrites(of.store);
+  const world = new EnvelopeWorld({ of, through: store });
+  const { barrier } = world;
   const facts = { isSealed: false, hasDefinition: true, applied: 0, ...initial };
   const logged: string[] = [];
   const log = pino({ level: 'info' }, { write: (line) => void logged.push(line) });
@@ -41,7 +44,7 @@ function start(initial: { readonly hasDefinition?: boolean } = {}) {
     ...createUnsealedSources({ bindingKeys: world.keys } as never, world.secrets, world.wraps, { apply }),
     retain: async () => undefined,
     sweepKeys: async () => false,
-    pollPodRecords: async () => new Set(),
+    followStore: (listener) => new StatusFeed({ store, barrier, changes, ledger: new WorkloadLedger(world) }, listener),
     podsListed: async () => undefined,
     trust: () => ({}),
   };
@@ -118,7 +121,6 @@ describe('the SecretEnvelope reconciler', () => {
       // Let the reconciliations that the status updates cause finish, so that only the new version can cause another.
       await new Promise((resolve) => setTimeout(resolve, 1500));
       await world.writeDirectly();
-      await putBinding({ labels: { reconcile: 'now' } });
       expect(await waitFor('db', 'Overwritten')).toEqual(['Ready']);
       expect((await readStatus('db'))?.conditions[1]?.message).toMatch(/--from-version 2$/);
       await fake.send({ method: 'DELETE', path: `${bindings}/orders-db` });

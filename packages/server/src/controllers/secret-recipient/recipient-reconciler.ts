@@ -17,16 +17,11 @@ import { buildApiPath, ignoreStatus } from '../../kube/api-client.ts';
 import { applyObject } from '../../kube/apply.ts';
 import { apiVersion, type ControllerView, type Reconcile } from '../controller-ports.ts';
 import { isRecord, isSame, getObjectKey, type KubernetesObject } from '../../kube/kubernetes-object.ts';
-import type { PeriodicTask } from '../periodic-tasks.ts';
+import { reportPod } from './recipient-changes.ts';
 
 const kind = 'SecretRecipient';
 const resource = 'secretrecipients';
 const recreateAfterSeconds = 1;
-/**
- * The interval, in controller ticks, between polls of the store for secrets that were delivered to pods. It determines
- * how soon a delivery by any replica appears in the pod's SecretRecipient.
- */
-const pollEveryTicks = 20;
 
 /** A pod with an agent, and the bindings that select it. */
 interface SelectedPod {
@@ -97,24 +92,6 @@ export function gatherRecipient(view: ControllerView, object: CachedPod): Gather
   return { pod, bindings, decision };
 }
 
-/**
- * Creates the task that polls the store for new records about pods: which secrets they have received, and which keys
- * they have requested from keepers. Polling is needed because any replica may write those records.
- * @param recordsChanged - Called with each pod whose records have changed.
- */
-export function createDeliveryPoll({ pods }: ControllerView, recordsChanged: (pod: CachedPod) => void): PeriodicTask {
-  return {
-    action: 'poll the store for records of secrets that were delivered to pods',
-    everyTicks: pollEveryTicks,
-    async run(sources) {
-      for (const uid of await sources.pollPodRecords()) {
-        const pod = pods.byUid(uid);
-        if (pod !== undefined) recordsChanged(pod);
-      }
-    },
-  };
-}
-
 /** Creates the SecretRecipient reconciler. The reconciler's argument is a pod's `namespace/name`. */
 export function createRecipientReconciler(view: ControllerView): Reconcile {
   const { options, pods, recipients } = view;
@@ -122,7 +99,8 @@ export function createRecipientReconciler(view: ControllerView): Reconcile {
   return async (key) => {
     const object = pods.get(key);
     const gathered = object === undefined ? undefined : gatherRecipient(view, object);
-    if (gathered === undefined) return undefined;
+    if (object === undefined || gathered === undefined) return undefined;
+    reportPod(view, object, gathered);
     const { pod, bindings, decision } = gathered;
     const { waiting } = decision;
     // Record a normal event, not a warning. A slow agent is not an error, and must not trigger alerts on warning
