@@ -45,7 +45,7 @@ export interface BindingView extends WatchedBindings {
 
 export function createBindingView(options: {
   readonly bindings: Pick<ObjectStore<KubernetesObject>, 'get' | 'in' | 'createIndex' | 'onChange'>;
-  readonly pods: Pick<ObjectStore<CachedPod>, 'byUid' | 'in' | 'onChange'>;
+  readonly pods: Pick<ObjectStore<CachedPod>, 'byUid' | 'createIndex' | 'onChange'>;
   readonly isCurrent: () => boolean;
   /** Returns whether all SecretBindings have been listed at least once. */
   readonly isListed: () => boolean;
@@ -82,10 +82,11 @@ export function createBindingView(options: {
   );
   const listBindingsOf = (namespace: string, serviceAccount: string): readonly KnownBinding[] =>
     [...findByServiceAccount(`${namespace}/${serviceAccount}`)].flatMap((object) => toLiveBinding(object) ?? []);
-  const listCandidates = ({ metadata, spec }: CachedPod): readonly KnownBinding[] => {
-    const name = getField(spec, 'serviceAccountName');
-    return listBindingsOf(metadata.namespace ?? '', typeof name === 'string' ? name : 'default');
-  };
+  const listCandidates = (pod: CachedPod): readonly KnownBinding[] =>
+    listBindingsOf(pod.metadata.namespace ?? '', getServiceAccount(pod));
+  const findPodsByServiceAccount = options.pods.createIndex((pod) => [
+    `${pod.metadata.namespace}/${getServiceAccount(pod)}`,
+  ]);
   const listeners = new Set<(change: BindingsChange) => void>();
   const notify = (change: BindingsChange): void => {
     for (const listener of listeners) listener(change);
@@ -121,7 +122,9 @@ export function createBindingView(options: {
     bindingsFor: (namespace, pod) =>
       options.isListed() ? bindingsIn(namespace).filter((binding) => selectsPod(binding, namespace, pod)) : undefined,
     findPods: (binding) =>
-      [...options.pods.in(binding.namespace)].filter((pod) => isLive(pod) && isSelectedBy(binding, pod)),
+      [...new Set(binding.serviceAccountNames)]
+        .flatMap((name) => [...findPodsByServiceAccount(`${binding.namespace}/${name}`)])
+        .filter((pod) => isLive(pod) && isSelectedBy(binding, pod)),
   };
 }
 
@@ -139,6 +142,11 @@ function isSelectedBy(
   pod: CachedPod,
 ): boolean {
   return selectsPod(binding, pod.metadata.namespace ?? '', pod) && isPlacedFor(pod, binding);
+}
+
+function getServiceAccount({ spec }: CachedPod): string {
+  const name = getField(spec, 'serviceAccountName');
+  return typeof name === 'string' ? name : 'default';
 }
 
 /** Checks that a pod is not terminating and has not finished. */
