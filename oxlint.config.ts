@@ -36,7 +36,7 @@ const coreFolders: Readonly<Record<string, Layer>> = {
   seal: decisionLayer,
   backup: { modules: [protocol, crypto], folders: ['store', 'audit', 'seal'] },
   releases: { ...decisionLayer, folders: ['store', 'audit', 'seal'] },
-  ca: { ...decisionLayer, modules: [protocol, crypto, '@peculiar/x509', 'reflect-metadata'] },
+  ca: decisionLayer,
   workloads: {
     modules: [protocol, crypto],
     folders: ['store', 'audit', 'proof', 'injection', 'ca', 'envelopes', 'secrets', 'wraps'],

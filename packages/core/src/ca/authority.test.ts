@@ -1,16 +1,10 @@
 import { describe, expect, test } from '@jest/globals';
-import {
-  generateSigningKey,
-  publicKeyInfo,
-  getVerifyingKey,
-  signingCryptoKey,
-  type SigningKey,
-} from '@letterlock/crypto';
+import { generateSigningKey, getVerifyingKey, type SigningKey } from '@letterlock/crypto';
 import { createAuthority, readAuthority } from './authority.ts';
-import { signCertificate } from './certificate-profile.ts';
-import { readFacts } from './read-profile.ts';
 import { authority, basic, forge, names, nowSeconds, trustDomain, usage } from './testing/forge.ts';
-import { Extension, KeyUsageFlags, SubjectKeyIdentifierExtension, X509CertificateGenerator } from './x509-library.ts';
+import { readReferenceFacts } from './testing/reference-facts.ts';
+import { exportPublicKeyInfo, signReferenceCertificate } from './testing/reference-writer.ts';
+import { Extension, KeyUsageFlags, SubjectKeyIdentifierExtension } from './testing/x509-library.ts';
 
 const key = generateSigningKey();
 const { keyCertSign, cRLSign, digitalSignature } = KeyUsageFlags;
@@ -18,18 +12,20 @@ const validExtensions = {
   basic: basic(true, 0),
   usage: usage(keyCertSign | cRLSign),
   names: names([{ type: 'url', value: `spiffe://${trustDomain}` }], false),
-  identifier: await SubjectKeyIdentifierExtension.create(publicKeyInfo(getVerifyingKey(key))),
+  identifier: await SubjectKeyIdentifierExtension.create(exportPublicKeyInfo(getVerifyingKey(key))),
 };
 
 async function createCertificate(
   change: Partial<Record<keyof typeof validExtensions, Extension>>,
   signer: SigningKey = key,
+  hash?: 'SHA-384',
 ) {
-  return signCertificate({
+  return signReferenceCertificate({
     subject: 'CN=a',
     issuer: 'CN=a',
     publicKey: getVerifyingKey(key),
     signingKey: signer,
+    hash,
     notBefore: nowSeconds,
     notAfter: nowSeconds + 1,
     extensions: Object.values({ ...validExtensions, ...change }),
@@ -45,7 +41,7 @@ describe('createAuthority()', () => {
     expect(certificate.ca).toBe(true);
     expect(certificate.subjectAltName).toBe('URI:spiffe://prod.example');
     expect(certificate.serialNumber).toMatch(/^[4-7][0-9A-F]{31}$/);
-    expect(readFacts(authority.der)).toMatchObject({ pathLength: 0, keyUsage: keyCertSign | cRLSign });
+    expect(readReferenceFacts(authority.der)).toMatchObject({ pathLength: 0, keyUsage: keyCertSign | cRLSign });
   });
 
   test('uses a new key and a new name each time', async () => {
@@ -95,15 +91,8 @@ describe('readAuthority()', () => {
   });
 
   test('rejects a signature with a hash other than SHA-256', async () => {
-    const certificate = await X509CertificateGenerator.create({
-      subject: 'CN=a',
-      issuer: 'CN=a',
-      publicKey: publicKeyInfo(getVerifyingKey(key)),
-      signingKey: signingCryptoKey(key),
-      signingAlgorithm: { name: 'ECDSA', hash: 'SHA-384' },
-      extensions: Object.values(validExtensions),
-    });
-    expect(() => readAuthority(new Uint8Array(certificate.rawData), trustDomain)).toThrow(refused);
+    const der = await createCertificate({}, key, 'SHA-384');
+    expect(() => readAuthority(der, trustDomain)).toThrow(refused);
   });
 
   test('rejects a certificate that is not self-signed', async () => {

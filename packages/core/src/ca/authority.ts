@@ -4,21 +4,33 @@
  * @module
  */
 import {
+  encodeAlternativeNames,
+  encodeBasicConstraints,
+  encodeCommonName,
+  encodeKeyUsage,
+  encodeSubjectKeyIdentifier,
+  extensionIds,
   generateSigningKey,
-  isIssuedBy,
   getVerifyingKey,
+  isIssuedBy,
+  keyUsageBits,
+  readCertificate,
+  signCertificate,
+  type CertificateFacts,
   type ReadCertificate,
   type SigningKey,
 } from '@letterlock/crypto';
 import { ProblemError, workloadLifetimes } from '@letterlock/protocol';
-import { buildAuthorityExtensions, signCertificate } from './certificate-profile.ts';
-import { extensionIds, readFacts, type CertificateFacts } from './read-profile.ts';
-import { KeyUsageFlags } from './x509-library.ts';
+import { isSameList, readFacts } from './read-facts.ts';
 
 /** A CA's certificate, which is all that a verifier needs. */
 export interface TrustedAuthority {
   readonly der: Uint8Array;
   readonly read: ReadCertificate;
+  /** The CA's name as DER, which each of its leaves repeats as the issuer. */
+  readonly name: Uint8Array;
+  /** The identifier of the CA's key, which each of its leaves repeats. */
+  readonly keyIdentifier: Uint8Array;
   /** The start of the validity period, in Unix seconds. */
   readonly notBefore: number;
   readonly notAfter: number;
@@ -30,6 +42,7 @@ export interface Authority extends TrustedAuthority {
 
 const { keyUsage, subjectAlternativeName, basicConstraints, subjectKeyIdentifier } = extensionIds;
 const profileExtensions = [subjectKeyIdentifier, keyUsage, subjectAlternativeName, basicConstraints].toSorted();
+const authorityUsage = keyUsageBits.keyCertSign | keyUsageBits.cRLSign;
 
 /** Creates a self-signed CA with a new key for a trust domain. */
 export async function createAuthority(options: {
@@ -49,7 +62,7 @@ export async function createAuthority(options: {
  * same, and the validity period only grows. Every certificate that the CA has issued therefore stays valid, even if
  * `nowSeconds` comes from a wrong clock.
  */
-export function extendAuthority(
+export async function extendAuthority(
   { key, notBefore, notAfter }: Authority,
   options: { readonly trustDomain: string; readonly nowSeconds: number; readonly seconds: number },
 ): Promise<Authority> {
@@ -64,43 +77,52 @@ export function isValidFor({ notBefore, notAfter }: TrustedAuthority, nowSeconds
   return notBefore <= nowSeconds && notAfter - nowSeconds >= seconds;
 }
 
-async function certify(
+function certify(
   key: SigningKey,
   trustDomain: string,
   validity: Pick<TrustedAuthority, 'notBefore' | 'notAfter'>,
-): Promise<Authority> {
+): Authority {
   const publicKey = getVerifyingKey(key);
   // Give each CA a unique name. Otherwise, a verifier could tell two CAs apart only by trying both keys.
-  const name = `CN=Letterlock workloads ${key.thumbprint.replaceAll(/[^A-Za-z0-9]/g, '').slice(0, 16)}`;
-  const der = await signCertificate({
+  const commonName = `Letterlock workloads ${key.thumbprint.replaceAll(/[^A-Za-z0-9]/g, '').slice(0, 16)}`;
+  // Names are compared byte for byte. An extended CA must keep the string type that earlier releases gave its name.
+  const name = encodeCommonName(commonName, 'printableString');
+  const der = signCertificate({
     subject: name,
     issuer: name,
     publicKey,
     signingKey: key,
     ...validity,
-    extensions: await buildAuthorityExtensions(trustDomain, publicKey),
+    extensions: [
+      encodeBasicConstraints('authority'),
+      encodeKeyUsage(authorityUsage),
+      encodeAlternativeNames([{ type: 'url', value: `spiffe://${trustDomain}` }], { isCritical: false }),
+      encodeSubjectKeyIdentifier(publicKey),
+    ],
   });
   return { ...readAuthority(der, trustDomain), key };
 }
 
+type AuthorityFacts = CertificateFacts & { readonly read: ReadCertificate };
+
 /** The checks of a CA certificate, in order. Each has a name, and a function that returns true for a violation. */
-const profileChecks: readonly (readonly [string, (facts: CertificateFacts, trustDomain: string) => boolean])[] = [
+const profileChecks: readonly (readonly [string, (facts: AuthorityFacts, trustDomain: string) => boolean])[] = [
   ['self_signed', ({ read }) => !isIssuedBy(read, read)],
-  ['key', ({ read, isEcdsaWithSha256 }) => read.key.kind !== 'P-256' || !isEcdsaWithSha256],
+  ['key', ({ key, isEcdsaWithSha256 }) => key === undefined || !isEcdsaWithSha256],
   ['extensions', ({ extensions }) => !isSameList(extensions, profileExtensions)],
   ['critical', ({ critical }) => !isSameList(critical, [keyUsage, basicConstraints].toSorted())],
   ['constraints', ({ isAuthority, pathLength }) => !isAuthority || pathLength !== 0],
-  ['usage', (facts) => facts.keyUsage !== (KeyUsageFlags.keyCertSign | KeyUsageFlags.cRLSign)],
-  ['name', ({ names }, trustDomain) => !isOnlyName(names, `spiffe://${trustDomain}`)],
+  ['usage', (facts) => facts.keyUsage !== authorityUsage],
+  ['name', ({ uris }, trustDomain) => !isSameList(uris, [`spiffe://${trustDomain}`])],
 ];
 
 /**
  * Parses a CA certificate, and checks that it has the key type, extensions and name that Letterlock's CAs have. The
  * caller must check the certificate's validity dates.
- * @throws 'bad_key' (reason `authority_profile`).
+ * @throws 'bad_key' (reason `authority_profile`), or 'bad_proof' or 'bad_key' if the certificate is malformed.
  */
 export function readAuthority(der: Uint8Array, trustDomain: string): TrustedAuthority {
-  const facts = readFacts(der);
+  const facts = { ...readFacts(der), read: readCertificate(der) };
   const violated = profileChecks.find(([, isViolated]) => isViolated(facts, trustDomain));
   if (violated !== undefined) {
     throw new ProblemError('bad_key', {
@@ -108,14 +130,6 @@ export function readAuthority(der: Uint8Array, trustDomain: string): TrustedAuth
       detail: `The CA certificate does not meet the requirements for a Letterlock CA: ${violated[0]}`,
     });
   }
-  const { read, notBefore, notAfter } = facts;
-  return { der, read, notBefore, notAfter };
-}
-
-export function isSameList(a: readonly string[], b: readonly string[]): boolean {
-  return a.length === b.length && a.every((item, index) => item === b[index]);
-}
-
-function isOnlyName(names: CertificateFacts['names'], uri: string): boolean {
-  return names.length === 1 && names[0]!.type === 'url' && names[0]!.value === uri;
+  const { read, subject, notBefore, notAfter } = facts;
+  return { der, read, name: subject, keyIdentifier: facts.subjectKeyIdentifier!, notBefore, notAfter };
 }

@@ -2,8 +2,8 @@ import { describe, expect, test } from '@jest/globals';
 import { generateSigningKey, getVerifyingKey } from '@letterlock/crypto';
 import { issueServerCertificate, issueSvid, proveWorkload } from './issue.ts';
 import { parseSvid } from './parse-svid.ts';
-import { readFacts } from './read-profile.ts';
 import { agentKey, authority, identity, nowSeconds, trustDomain, uri } from './testing/forge.ts';
+import { readReferenceFacts } from './testing/reference-facts.ts';
 
 const workload = proveWorkload({ identity, containerId: 'containerd://1' });
 const key = getVerifyingKey(agentKey);
@@ -13,7 +13,7 @@ describe('issueSvid()', () => {
   test('issues a certificate with the leaf profile and the verified identity', async () => {
     const { der, notAfter } = await issueSvid(given);
     expect(notAfter).toBe(nowSeconds + 3600);
-    const { read, subject, notBefore, names } = readFacts(der);
+    const { read, subject, notBefore, names } = readReferenceFacts(der);
     expect(subject).toBe('');
     expect(notBefore).toBe(nowSeconds - 300);
     expect(names).toEqual([{ type: 'url', value: uri }]);
@@ -25,7 +25,9 @@ describe('issueSvid()', () => {
 
   test('gives each certificate a different serial number', async () => {
     const serials = await Promise.all(
-      [given, given].map(async (options) => readFacts((await issueSvid(options)).der).read.certificate.serialNumber),
+      [given, given].map(
+        async (options) => readReferenceFacts((await issueSvid(options)).der).read.certificate.serialNumber,
+      ),
     );
     expect(new Set(serials).size).toBe(2);
   });
@@ -50,6 +52,14 @@ describe('issueSvid()', () => {
     });
   });
 
+  test('refuses to issue before the CA is valid, and issues from its first second', async () => {
+    await expect(issueSvid({ ...given, nowSeconds: authority.notBefore - 1 })).rejects.toMatchObject({
+      code: 'unavailable',
+      reason: 'authority_not_yet_valid',
+    });
+    await expect(issueSvid({ ...given, nowSeconds: authority.notBefore })).resolves.toBeDefined();
+  });
+
   test.each([
     { name: 'that is not P-256', other: getVerifyingKey(generateSigningKey('P-384')), reason: 'key_kind' },
     { name: "that is the CA's own", other: getVerifyingKey(authority.key), reason: 'key_in_use' },
@@ -72,7 +82,7 @@ describe('issueServerCertificate()', () => {
 
   test('issues a server-only certificate for the given hosts', async () => {
     const { der } = await issueServerCertificate({ authority, key, nowSeconds, hosts });
-    const { names, purposes, isAuthority } = readFacts(der);
+    const { names, purposes, isAuthority } = readReferenceFacts(der);
     expect(names).toEqual([
       { type: 'dns', value: hosts[0] },
       { type: 'ip', value: hosts[1] },

@@ -3,11 +3,21 @@
  * the request.
  * @module
  */
-import type { VerifyingKey } from '@letterlock/crypto';
+import {
+  encodeAlternativeNames,
+  encodeAuthorityKeyIdentifier,
+  encodeBasicConstraints,
+  encodeEmptyName,
+  encodeKeyUsage,
+  encodePurposes,
+  keyUsageBits,
+  purposeIds,
+  signCertificate,
+  type AlternativeName,
+  type VerifyingKey,
+} from '@letterlock/crypto';
 import { ProblemError, workloadLifetimes, formatWorkloadUri, type WorkloadIdentity } from '@letterlock/protocol';
 import type { Authority } from './authority.ts';
-import { buildLeafExtensions, signCertificate, type AlternativeName } from './certificate-profile.ts';
-import { parseSvid } from './parse-svid.ts';
 
 /** The identity of a pod that is enrolling, and the id of its agent's container. */
 export interface WorkloadFacts {
@@ -53,23 +63,32 @@ export interface IssueOptions {
 
 const ipAddress = /^(?:\d{1,3}(?:\.\d{1,3}){3}|[0-9a-f:]*:[0-9a-f:]*)$/;
 
+/** The parts that are the same in all leaf certificates (docs/protocol.md#31-workloads). They are encoded only once. */
+const leafParts = {
+  subject: encodeEmptyName(),
+  constraints: encodeBasicConstraints('leaf'),
+  usage: encodeKeyUsage(keyUsageBits.digitalSignature),
+  workloadPurposes: encodePurposes([purposeIds.clientAuth, purposeIds.serverAuth]),
+  serverPurposes: encodePurposes([purposeIds.serverAuth]),
+} as const;
+
 /**
  * Issues a certificate (SVID) for a pod's verified identity.
- * @throws 'bad_key' if the key is not P-256 or is the CA's own, and 'unavailable' if the CA has expired.
+ * @throws 'bad_key' if the key is not P-256 or is the CA's own, and 'unavailable' if the CA has expired or is
+ * not valid yet.
  */
 export async function issueSvid(
   options: IssueOptions & { readonly workload: ProvenWorkload },
 ): Promise<IssuedCertificate> {
-  const { identity } = options.workload;
-  const issued = await issueLeaf(options, [{ type: 'url', value: formatWorkloadUri(identity) }], true);
-  const { authority, nowSeconds } = options;
-  parseSvid(issued.der, { trustDomain: identity.td, authorities: [authority], nowSeconds });
-  return issued;
+  const { workload, authority, nowSeconds } = options;
+  // This server's clock is behind, and the server would itself reject the certificate at the agent's first call.
+  if (nowSeconds < authority.notBefore) throw new ProblemError('unavailable', { reason: 'authority_not_yet_valid' });
+  return issueLeaf(options, [{ type: 'url', value: formatWorkloadUri(workload.identity) }], leafParts.workloadPurposes);
 }
 
 /**
  * Issues a certificate for the service's listeners. `hosts` may contain DNS names and IP addresses.
- * @throws The errors of `issueSvid`.
+ * @throws 'bad_key' if the key is not P-256 or is the CA's own, and 'unavailable' if the CA has expired.
  */
 export async function issueServerCertificate(
   options: IssueOptions & { readonly hosts: readonly string[] },
@@ -77,14 +96,10 @@ export async function issueServerCertificate(
   if (options.hosts.length === 0)
     throw new RangeError('Cannot issue a server certificate: at least one host is required');
   const names = options.hosts.map((value): AlternativeName => ({ type: ipAddress.test(value) ? 'ip' : 'dns', value }));
-  return issueLeaf(options, names, false);
+  return issueLeaf(options, names, leafParts.serverPurposes);
 }
 
-async function issueLeaf(
-  options: IssueOptions,
-  names: readonly AlternativeName[],
-  isForClients: boolean,
-): Promise<IssuedCertificate> {
+function issueLeaf(options: IssueOptions, names: readonly AlternativeName[], purposes: Uint8Array): IssuedCertificate {
   const { authority, key, nowSeconds, lifetimeSeconds = workloadLifetimes.leaf } = options;
   if (key.kind !== 'P-256')
     throw new ProblemError('bad_key', {
@@ -95,16 +110,21 @@ async function issueLeaf(
   // Never let the certificate expire later than its CA. It would look valid, but verifiers would reject it.
   const notAfter = Math.min(nowSeconds + Math.min(lifetimeSeconds, workloadLifetimes.leaf), authority.notAfter);
   if (notAfter <= nowSeconds) throw new ProblemError('unavailable', { reason: 'authority_expired' });
-  const der = await signCertificate({
-    subject: '',
-    // Passing the CA's subject as a string is safe: our CA names contain nothing that needs escaping, so @peculiar/x509
-    // encodes exactly the same name.
-    issuer: authority.read.certificate.subject,
+  const der = signCertificate({
+    subject: leafParts.subject,
+    issuer: authority.name,
     publicKey: key,
     signingKey: authority.key,
     notBefore: nowSeconds - workloadLifetimes.backdated,
     notAfter,
-    extensions: await buildLeafExtensions({ names, isForClients, issuerKey: authority.key }),
+    extensions: [
+      leafParts.constraints,
+      leafParts.usage,
+      purposes,
+      // The alternative name must be critical, because the subject is empty (RFC 5280 §4.2.1.6).
+      encodeAlternativeNames(names, { isCritical: true }),
+      encodeAuthorityKeyIdentifier(authority.keyIdentifier),
+    ],
   });
   return { der, notAfter };
 }

@@ -20,7 +20,7 @@ import {
   usage,
   type Forgery,
 } from './testing/forge.ts';
-import { Extension } from './x509-library.ts';
+import { Extension } from './testing/x509-library.ts';
 
 const rules: SvidRules = { trustDomain, authorities: [authority], nowSeconds };
 const { clientAuth, serverAuth, codeSigning } = ExtendedKeyUsage;
@@ -152,9 +152,9 @@ describe('parseSvid()', () => {
     {
       name: 'alternative names twice',
       forgery: { extensions: { extra: uris(uri.replace('shop', 'bank')) } },
-      reason: 'cert_chain',
+      reason: 'cert_extensions',
     },
-    { name: 'basic constraints twice', forgery: { extensions: { extra: basic(true) } }, reason: 'cert_chain' },
+    { name: 'basic constraints twice', forgery: { extensions: { extra: basic(true) } }, reason: 'cert_extensions' },
     { name: 'an unknown extension', forgery: { extensions: { extra: emptyUnknown } }, reason: 'cert_extensions' },
     {
       name: 'no authority key identifier',

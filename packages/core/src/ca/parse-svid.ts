@@ -5,11 +5,18 @@
  * @module
  * @mutated
  */
-import { isIssuedBy, type VerifyingKey } from '@letterlock/crypto';
+import {
+  encodeEmptyName,
+  extensionIds,
+  isCertificateSignedBy,
+  keyUsageBits,
+  purposeIds,
+  type CertificateFacts,
+  type VerifyingKey,
+} from '@letterlock/crypto';
 import { ProblemError, readWorkloadUri, workloadLifetimes, type WorkloadIdentity } from '@letterlock/protocol';
-import { isSameList, type TrustedAuthority } from './authority.ts';
-import { extensionIds, readFacts, type CertificateFacts } from './read-profile.ts';
-import { ExtendedKeyUsage, KeyUsageFlags } from './x509-library.ts';
+import type { TrustedAuthority } from './authority.ts';
+import { isSameList, readFacts } from './read-facts.ts';
 
 /**
  * A workload's identity according to its certificate. The certificate's key may have been revoked since the certificate
@@ -38,10 +45,12 @@ const profileExtensions = [
   extendedKeyUsage,
 ].toSorted();
 const criticalExtensions = [keyUsage, subjectAlternativeName, basicConstraints].toSorted();
-const purposes: readonly string[] = [ExtendedKeyUsage.clientAuth, ExtendedKeyUsage.serverAuth].toSorted();
+const purposes: readonly string[] = [purposeIds.clientAuth, purposeIds.serverAuth].toSorted();
+const emptyName = encodeEmptyName();
 
 /** The checks, in order. Each has the reason that is logged, and a function that returns true for a violation. */
 const rules: readonly (readonly [string, (facts: CertificateFacts, rules: SvidRules) => boolean])[] = [
+  ['cert_signature', ({ isEcdsaWithSha256 }) => !isEcdsaWithSha256],
   [
     'cert_chain',
     (facts, { authorities, nowSeconds }) => !authorities.some((each) => isIssuer(each, facts, nowSeconds)),
@@ -49,16 +58,15 @@ const rules: readonly (readonly [string, (facts: CertificateFacts, rules: SvidRu
   ['cert_not_yet_valid', ({ notBefore }, { nowSeconds }) => nowSeconds < notBefore],
   ['cert_expired', ({ notAfter }, { nowSeconds }) => nowSeconds > notAfter],
   ['cert_lifetime', ({ notBefore, notAfter }) => notAfter - notBefore > workloadLifetimes.leafMaximum],
-  ['cert_signature', ({ isEcdsaWithSha256 }) => !isEcdsaWithSha256],
-  ['cert_key', ({ read }) => read.key.kind !== 'P-256'],
-  ['cert_subject', ({ subject }) => subject !== ''],
+  ['cert_key', ({ key }) => key === undefined],
+  ['cert_subject', ({ subject }) => Buffer.compare(subject, emptyName) !== 0],
   ['cert_extensions', ({ extensions }) => !isSameList(extensions, profileExtensions)],
   ['cert_critical', ({ critical }) => !isSameList(critical, criticalExtensions)],
   ['cert_authority', ({ isAuthority, pathLength }) => isAuthority || pathLength !== undefined],
-  ['cert_key_usage', (facts) => facts.keyUsage !== (KeyUsageFlags.digitalSignature as number)],
+  ['cert_key_usage', (facts) => facts.keyUsage !== keyUsageBits.digitalSignature],
   ['cert_purpose', (facts) => !isSameList(facts.purposes, purposes)],
-  ['cert_names', ({ names }) => names.length !== 1 || names[0]!.type !== 'url'],
-  ['cert_identity', ({ names }, { trustDomain }) => readWorkloadUri(names[0]!.value)?.td !== trustDomain],
+  ['cert_names', ({ uris }) => uris.length !== 1 || uris[0] === undefined],
+  ['cert_identity', ({ uris }, { trustDomain }) => readWorkloadUri(uris[0]!)?.td !== trustDomain],
 ];
 
 /**
@@ -70,12 +78,16 @@ export function parseSvid(der: Uint8Array, given: SvidRules): Svid {
   const facts = readFacts(der);
   const violated = rules.find(([, isViolated]) => isViolated(facts, given));
   if (violated !== undefined) throw new ProblemError('bad_proof', { reason: violated[0] });
-  const { names, read, notAfter } = facts;
-  return { identity: readWorkloadUri(names[0]!.value)!, key: read.key, notAfter };
+  const { uris, key, notAfter } = facts;
+  return { identity: readWorkloadUri(uris[0]!)!, key: key!, notAfter };
 }
 
 /** Returns whether a currently valid CA directly signed the certificate. Our CAs never sign intermediates. */
-function isIssuer(authority: TrustedAuthority, { read }: CertificateFacts, nowSeconds: number): boolean {
+function isIssuer(authority: TrustedAuthority, facts: CertificateFacts, nowSeconds: number): boolean {
   const isValid = authority.notBefore <= nowSeconds && nowSeconds <= authority.notAfter;
-  return isValid && isIssuedBy(read, authority.read);
+  // The rule `cert_extensions` rejects a certificate that has no identifier.
+  const { issuer, authorityKeyIdentifier: identifier = authority.keyIdentifier } = facts;
+  const isNamed =
+    Buffer.compare(issuer, authority.name) === 0 && Buffer.compare(identifier, authority.keyIdentifier) === 0;
+  return isValid && isNamed && isCertificateSignedBy(facts, authority.read.key);
 }

@@ -2,6 +2,7 @@
  * Parses the X.509 extensions that restrict what a certificate's key may do, which node:crypto does not expose.
  * @module
  */
+import { extensionIds, keyUsageBits, purposeIds } from './certificate-ids.ts';
 import {
   readBoolean,
   readChildren,
@@ -36,19 +37,19 @@ const signatureAlgorithms = new Set([
   '1.3.101.112',
 ]);
 
-const keyUsageId = '2.5.29.15';
-const subjectAlternativeNameId = '2.5.29.17';
-const basicConstraintsId = '2.5.29.19';
+const {
+  keyUsage: keyUsageId,
+  basicConstraints: basicConstraintsId,
+  extendedKeyUsage: extendedKeyUsageId,
+} = extensionIds;
 const nameConstraintsId = '2.5.29.30';
-const extendedKeyUsageId = '2.5.29.37';
-const understood = new Set([keyUsageId, subjectAlternativeNameId, basicConstraintsId, extendedKeyUsageId]);
-const clientPurposes = new Set(['1.3.6.1.5.5.7.3.2', '2.5.29.37.0']);
-/**
- * Bit masks for the first byte of the key usage.
- * @source RFC 5280 §4.2.1.3
- */
-const digitalSignatureBit = 0x80;
-const keyCertSignBit = 0x04;
+const understood = new Set<string>([
+  keyUsageId,
+  extensionIds.subjectAlternativeName,
+  basicConstraintsId,
+  extendedKeyUsageId,
+]);
+const clientPurposes = new Set([purposeIds.clientAuth, '2.5.29.37.0']);
 const versionThree = 2;
 
 /**
@@ -104,8 +105,8 @@ function interpretExtensions(fields: readonly DerElement[]): CertificateExtensio
   if (values.has(nameConstraintsId)) throw new TypeError('Certificate: name constraints are not supported');
   return {
     ...basicConstraints(values.get(basicConstraintsId)),
-    mayCertify: hasUsage(values.get(keyUsageId), keyCertSignBit),
-    maySign: hasUsage(values.get(keyUsageId), digitalSignatureBit),
+    mayCertify: hasUsage(values.get(keyUsageId), keyUsageBits.keyCertSign),
+    maySign: hasUsage(values.get(keyUsageId), keyUsageBits.digitalSignature),
     mayAuthenticateClients: hasClientPurpose(values.get(extendedKeyUsageId)),
   };
 }

@@ -4,16 +4,15 @@
  * @module
  */
 import {
-  secondsToDate,
   generateSigningKey,
-  publicKeyInfo,
   getVerifyingKey,
   readCertificate,
-  signingCryptoKey,
   type SigningKey,
   type VerifyingKey,
 } from '@letterlock/crypto';
 import { createAuthority, type Authority } from '../authority.ts';
+import { readFacts } from '../read-facts.ts';
+import { exportPublicKeyInfo, signReferenceCertificate } from './reference-writer.ts';
 import {
   AuthorityKeyIdentifierExtension,
   BasicConstraintsExtension,
@@ -22,9 +21,8 @@ import {
   KeyUsageFlags,
   KeyUsagesExtension,
   SubjectAlternativeNameExtension,
-  X509CertificateGenerator,
   type Extension,
-} from '../x509-library.ts';
+} from './x509-library.ts';
 
 export const nowSeconds = 1_790_000_000;
 export const trustDomain = 'prod.example';
@@ -77,27 +75,25 @@ export async function forge(forgery: Forgery = {}): Promise<Uint8Array> {
     usage: usage(KeyUsageFlags.digitalSignature),
     purposes: purposes([ExtendedKeyUsage.clientAuth, ExtendedKeyUsage.serverAuth]),
     names: uris(uri),
-    identifier: await AuthorityKeyIdentifierExtension.create(publicKeyInfo(getVerifyingKey(issuer.key))),
+    identifier: await AuthorityKeyIdentifierExtension.create(exportPublicKeyInfo(getVerifyingKey(issuer.key))),
     extra: undefined,
     ...forgery.extensions,
   };
-  const certificate = await X509CertificateGenerator.create({
-    serialNumber: '40000000000000000000000000000001',
+  return signReferenceCertificate({
     subject: forgery.subject ?? '',
     issuer: forgery.issuerName ?? issuer.read.certificate.subject,
-    notBefore: secondsToDate(forgery.notBefore ?? nowSeconds - 300),
-    notAfter: secondsToDate(forgery.notAfter ?? nowSeconds + 3600),
-    publicKey: publicKeyInfo(forgery.publicKey ?? getVerifyingKey(agentKey)),
-    signingKey: signingCryptoKey(issuer.key),
-    signingAlgorithm: { name: 'ECDSA', hash: forgery.hash ?? 'SHA-256' },
+    notBefore: forgery.notBefore ?? nowSeconds - 300,
+    notAfter: forgery.notAfter ?? nowSeconds + 3600,
+    publicKey: forgery.publicKey ?? getVerifyingKey(agentKey),
+    signingKey: issuer.key,
+    hash: forgery.hash,
     extensions: Object.values(extensions).filter((extension) => extension !== undefined),
   });
-  return new Uint8Array(certificate.rawData);
 }
 
 /** Creates a leaf certificate and returns it as an issuer. */
 export async function asIssuer(key: SigningKey): Promise<Authority> {
   const name = 'CN=leaf';
   const der = await forge({ publicKey: getVerifyingKey(key), subject: name });
-  return { der, read: readCertificate(der), key, notBefore: nowSeconds - 300, notAfter: nowSeconds + 3600 };
+  return { ...authority, der, read: readCertificate(der), name: readFacts(der).subject, key };
 }

@@ -1,9 +1,9 @@
 /**
- * Extracts the properties that Letterlock checks in a certificate. The certificate is parsed twice: by node:crypto for
- * keys and signatures, and by @peculiar/x509 for extensions. It is rejected if either parser fails.
+ * Parses a certificate as releases 82299df and 2488e399 do: by node:crypto for keys and signatures, and by
+ * the library @peculiar/x509 for extensions. The certificate is rejected if either parser fails.
  * @module
  */
-import { readCertificate, type ReadCertificate } from '@letterlock/crypto';
+import { extensionIds, readCertificate, type ReadCertificate } from '@letterlock/crypto';
 import { limits, ProblemError } from '@letterlock/protocol';
 import {
   BasicConstraintsExtension,
@@ -14,20 +14,7 @@ import {
   type Extension,
 } from './x509-library.ts';
 
-/**
- * The object identifiers (OIDs) of the extensions that Letterlock's certificates use.
- * @source RFC 5280 §4.2.1
- */
-export const extensionIds = {
-  subjectKeyIdentifier: '2.5.29.14',
-  keyUsage: '2.5.29.15',
-  subjectAlternativeName: '2.5.29.17',
-  basicConstraints: '2.5.29.19',
-  authorityKeyIdentifier: '2.5.29.35',
-  extendedKeyUsage: '2.5.29.37',
-} as const;
-
-export interface CertificateFacts {
+export interface ReferenceFacts {
   readonly read: ReadCertificate;
   readonly subject: string;
   /** The start of the validity period, in Unix seconds. */
@@ -51,7 +38,7 @@ export interface CertificateFacts {
  * Parses a DER certificate.
  * @throws 'bad_proof' (reason `cert_form`).
  */
-export function readFacts(der: Uint8Array): CertificateFacts {
+export function readReferenceFacts(der: Uint8Array): ReferenceFacts {
   try {
     // Require DER. The parsers would also accept PEM, which TLS never supplies.
     if (der[0] !== 0x30 || der.length > limits.certificateBytes)

@@ -1,8 +1,7 @@
 /**
  * Re-exports @peculiar/x509, which needs reflect-metadata to be loaded first. Import the library only from here.
  *
- * Use it only to write certificates and read their extensions, never to verify a chain: its chain builder accepts a
- * leaf that another leaf signed.
+ * Only tests use the library, as an independent reference for our own certificate code.
  * @module
  */
 import 'reflect-metadata';
