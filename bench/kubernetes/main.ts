@@ -43,9 +43,9 @@ ${Object.entries(benchmarks)
   .join('\n')}
 
 Options:
-  --seconds N      duration of each load in enrolment, admission and changes (default: 6)
+  --seconds N      duration of each load in admission and changes (default: 6)
   --pods N         number of pods of each kind, and of timed writes in publisher (default: 20)
-  --many-pods N    number of pods in the larger burst of pods-at-once (default: 100)
+  --many-pods N    number of pods in the larger burst of pods-at-once, and in a round of enrolment (default: 100)
   --bindings N     number of bindings in controller, envelopes and publisher (default: 1000)
   --changes N      number of single-key changes to compare with ten changes (default: 1000)
   --minutes N      duration of the updates in agent-memory, and of all idling in publisher; envelopes
