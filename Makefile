@@ -46,6 +46,9 @@ bench-agent: program ## Measure the memory use of the agent and the keeper (need
 bench-kubernetes: setup ## Benchmark admission, enrolment and pod startup (needs Linux, root, Go; ARGUMENTS=--help)
 	@bench/kubernetes.sh $(ARGUMENTS)
 
+bench-fleet: program ## Run thousands of agents against real replicas on loopback (needs Linux, Go; ARGUMENTS=--help)
+	@bench/fleet.sh $(ARGUMENTS)
+
 bench-peers: program ## Compare one-time secrets with OpenBao's response wrapping (needs Go and pip)
 	@bench/peers.sh $(ARGUMENTS)
 
@@ -113,5 +116,5 @@ test-interop: program
 test-fuzz: program
 	@e2e/fuzz/run.sh
 
-.PHONY: help setup program build check test test-all demo demo-kubernetes image e2e e2e-ci bench bench-core bench-agent bench-kubernetes bench-peers faults mutants wycheproof \
+.PHONY: help setup program build check test test-all demo demo-kubernetes image e2e e2e-ci bench bench-core bench-agent bench-kubernetes bench-fleet bench-peers faults mutants wycheproof \
 	golden generate check-format check-lint check-types check-unused check-generated test-quick test-side-by-side test-unit test-interop test-fuzz package test-package

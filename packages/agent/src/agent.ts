@@ -55,6 +55,11 @@ export interface AgentOptions {
   readonly paths?: AgentPaths;
   readonly log: Log;
   readonly signal: AbortSignal;
+  /**
+   * Whether to set V8 flags that trade speed for memory. The flags affect the whole process. The default is true,
+   * because an agent normally has its own process.
+   */
+  readonly tunesV8?: boolean;
 }
 
 /**
@@ -73,7 +78,8 @@ const socketName = 'agent.sock';
  * @returns The exit code.
  * @throws If a secret is missing and the pod must not wait any longer.
  */
-export async function runAgent({ settings, paths = agentPaths, log, signal: outer }: AgentOptions): Promise<number> {
+export async function runAgent(options: AgentOptions): Promise<number> {
+  const { settings, paths = agentPaths, log, signal: outer, tunesV8 = true } = options;
   const nowSeconds = (): number => Math.floor(Date.now() / 1000);
   const stop = new AbortController();
   const signal = AbortSignal.any([outer, stop.signal]);
@@ -96,7 +102,7 @@ export async function runAgent({ settings, paths = agentPaths, log, signal: oute
     }),
     readToken: () => readToken(paths.enrolmentToken),
     connect: ({ trust, certificates }) => {
-      for (const flag of memoryFlags) setFlagsFromString(flag);
+      if (tunesV8) for (const flag of memoryFlags) setFlagsFromString(flag);
       return new RpcClient({
         target: settings.agentTarget,
         trustDomain: settings.trustDomain,

@@ -224,6 +224,7 @@ export class Delivery {
     once.retainOnly(new Set(store.offers.map(({ wrap }) => wrap)));
     this.#options.gate.retainOnly(listed);
     this.#isWatching = true;
+    this.#options.log.info('Receiving updates from the service');
   }
 
   #receive(event: WatchEvent, listed: Set<string>): void {

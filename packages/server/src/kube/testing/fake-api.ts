@@ -75,16 +75,15 @@ export class FakeApi implements ApiClient {
     });
     while (closed === this.#closed && request.signal?.aborted !== true) {
       const wake = this.#wake.promise;
-      const due = this.#events.filter(
+      // Scan only the new events, so that a benchmark with thousands of objects does not take quadratic time.
+      const unseen = this.#events.slice(this.#events.findLastIndex(({ version }) => version <= after) + 1);
+      after = unseen.at(-1)?.version ?? after;
+      const due = unseen.filter(
         (each) =>
-          each.version > after &&
           each.collection === collection &&
           (namespace === undefined || each.event.object.metadata['namespace'] === namespace),
       );
-      for (const { event, version } of due) {
-        after = version;
-        yield clone(event);
-      }
+      for (const { event } of due) yield clone(event);
       if (due.length === 0) await Promise.race([wake, aborted]);
     }
     if (request.signal?.aborted === true) throw new ApiError(0, 'Aborted');
