@@ -49,7 +49,7 @@ describe('the publisher', () => {
       [
         ['the secret has no asSecret', () => setSecret(undefined)],
         ['asSecret does not say publish', () => setSecret({ name: 'db', isPublished: false })],
-        ['the binding is gone', () => world.bindings.bindings.clear()],
+        ['the binding is gone', () => world.bindings.clear()],
         ['the publisher is turned off', () => (world.bindings.publisher = undefined)],
         ['the namespace is not listed', () => (world.bindings.publisher = { ...scope, namespaces: ['bank'] })],
         [

@@ -259,7 +259,7 @@ const delays: readonly Row[] = [
     name: 'no binding',
     reason: 'BindingMissing',
     says: 'orders-db',
-    prepare: (world) => world.bindings.bindings.clear(),
+    prepare: (world) => world.bindings.clear(),
   },
   { name: 'a signing time in the future', reason: 'SignedInFuture', says: '300 seconds', sign: { iat: 2 ** 50 } },
   {

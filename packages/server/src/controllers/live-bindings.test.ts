@@ -168,3 +168,80 @@ describe('createBindingView()', () => {
     expect(world.listBindings('shop')).toEqual([]);
   });
 });
+
+describe('the changes that the view reports', () => {
+  const buildBinding = (serviceAccountNames: readonly string[], change: object = {}): KubernetesObject =>
+    ({
+      metadata: { name: 'db', namespace: 'shop', uid: 'b', generation: 1, resourceVersion: '1', ...change },
+      spec: { workload: { serviceAccountNames }, secrets: [{ name: 'db', keys: ['a'] }] },
+    }) as unknown as KubernetesObject;
+  const buildPod = (change: object = {}): CachedPod => trimPod({ metadata: { ...metadata, ...change }, spec: {} });
+  const [orders, billing] = ['orders', 'billing'].map((serviceAccount) => ({ namespace: 'shop', serviceAccount }));
+
+  test.each<{
+    name: string;
+    change: (bindings: ObjectStore<KubernetesObject>, pods: ObjectStore<CachedPod>) => unknown;
+    reported: readonly unknown[];
+    /** The number of bindings that name the ServiceAccounts `orders` and `billing` afterwards. */
+    counts: readonly number[];
+  }>([
+    {
+      name: 'the old and the new ServiceAccount of an edited binding',
+      change: (bindings) => bindings.put(buildBinding(['billing'], { generation: 2 })),
+      reported: [orders, billing],
+      counts: [0, 1],
+    },
+    {
+      name: 'both ServiceAccounts of a binding that was recreated under the same name',
+      change: (bindings) => bindings.put(buildBinding(['billing'], { uid: 'c' })),
+      reported: [orders, billing],
+      counts: [0, 1],
+    },
+    {
+      name: 'the ServiceAccount of a terminating binding',
+      change: (bindings) => bindings.put(buildBinding(['orders'], { deletionTimestamp: '2026-01-01T00:00:00Z' })),
+      reported: [orders],
+      counts: [0, 0],
+    },
+    {
+      name: 'the ServiceAccount of a binding that a new list lacks',
+      change: (bindings) => bindings.replaceAll([]),
+      reported: [orders],
+      counts: [0, 0],
+    },
+    {
+      name: "nothing for a change of a binding's status",
+      change: (bindings) => bindings.put(buildBinding(['orders'], { resourceVersion: '2' })),
+      reported: [],
+      counts: [1, 0],
+    },
+    {
+      name: 'a changed pod',
+      change: (_, pods) => pods.put(buildPod({ resourceVersion: '2' })),
+      reported: [{ podUid: 'u' }],
+      counts: [1, 0],
+    },
+    {
+      name: 'a deleted pod',
+      change: (_, pods) => pods.delete(buildPod()),
+      reported: [{ podUid: 'u' }],
+      counts: [1, 0],
+    },
+    {
+      name: 'nothing for a pod that is listed again unchanged',
+      change: (_, pods) => pods.replaceAll([buildPod()]),
+      reported: [],
+      counts: [1, 0],
+    },
+  ])('reports $name', ({ change, reported, counts }) => {
+    const [bindings, pods] = [new ObjectStore<KubernetesObject>(), new ObjectStore<CachedPod>()];
+    const view = createBindingView({ bindings, pods, isCurrent: () => true, isListed: () => true });
+    bindings.put(buildBinding(['orders']));
+    pods.put(buildPod());
+    const changes: unknown[] = [];
+    view.subscribe((each) => void changes.push(each));
+    change(bindings, pods);
+    expect(changes).toEqual(reported);
+    expect(['orders', 'billing'].map((name) => view.listBindingsOf('shop', name).length)).toEqual(counts);
+  });
+});

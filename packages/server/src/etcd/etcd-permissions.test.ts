@@ -8,6 +8,7 @@ import { Range } from 'etcd3';
 import { EtcdMaintenance } from './etcd-maintenance.ts';
 import { createClient } from './etcd-member.ts';
 import { EtcdStore } from './etcd-store.ts';
+import { openWatch } from './etcd-watch.ts';
 import { buildMilliseconds, EtcdServer } from './testing/etcd-server.ts';
 
 const prefix = 'team/letterlock/';
@@ -57,4 +58,22 @@ test('fails with store_denied under a different prefix', async () => {
   const store = open('letterlock/');
   await expect(store.range({ key: 'sys/a' })).rejects.toMatchObject({ reason: 'store_denied' });
   store.close();
+});
+
+test.each([
+  { name: 'may watch its own prefix', keyPrefix: `${prefix}r/`, outcome: 'started' },
+  { name: 'learns that a watch of another prefix was cancelled', keyPrefix: 'other/', outcome: 'permission denied' },
+])('$name', async ({ keyPrefix, outcome }) => {
+  const { promise, resolve } = Promise.withResolvers<string>();
+  const watch = openWatch({
+    endpoint: server.endpoint,
+    credentials: server.allCredentials[1],
+    keyPrefix,
+    prefixes: ['a/'],
+    started: () => resolve('started'),
+    changed: () => undefined,
+    failed: (error) => resolve(String(error)),
+  });
+  expect(await promise).toContain(outcome);
+  watch.close();
 });

@@ -450,7 +450,7 @@ describe('a one-time secret that is written for a binding', () => {
     const made = await world.makeOnce();
     await world.storeOnce(made);
     await world.openOnce(readerPod, made.id, cid);
-    world.bindings.bindings.clear();
+    world.bindings.clear();
     const acknowledge = (pod: typeof readerPod) =>
       world.wraps.acknowledge(world.permit<'wrap.acknowledge'>({ act: 'wrap.acknowledge', id: made.id }, pod), { cid });
     await expect(acknowledge(otherPod)).rejects.toMatchObject({ code: 'not_found' });
