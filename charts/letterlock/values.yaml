@@ -18,6 +18,9 @@ init:
 replicas:
 # The number of threads that serve the API in each server. Use more than 1 if clients open many new connections
 threads: 1
+# The number of agents that each server serves at once. Further agents are refused, and try another server. By default,
+# the number follows from `resources.limits.memory`, and is at least 2048
+maxAgents:
 # The server's image
 image:
   # The host and path of the registry to pull from. If neither this value nor `global.imageRegistry` is set,

@@ -422,6 +422,11 @@ describe('the chart', () => {
     expect(JSON.stringify(render(values))).toContain(`"--quota-backend-bytes=${quotaBytes}"`);
   });
 
+  test('configures the limit on agents only if it is set, so that it otherwise follows the memory limit', () => {
+    expect(renderConfiguration(minimalValues)).not.toHaveProperty('maxAgents');
+    expect(renderConfiguration({ ...minimalValues, maxAgents: 5000 })).toMatchObject({ maxAgents: 5000 });
+  });
+
   test('configures the number of threads only if it is more than 1', () => {
     expect(renderConfiguration(minimalValues)).not.toHaveProperty('threads');
     expect(renderConfiguration({ ...minimalValues, threads: 3 })).toMatchObject({ threads: 3 });

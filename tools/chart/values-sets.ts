@@ -25,6 +25,7 @@ const everything = {
   ...durable,
   replicas: 5,
   threads: 2,
+  maxAgents: 5000,
   etcd: {
     mode: 'external',
     endpoints: ['https://etcd-0.etcd:2379', 'https://etcd-1.etcd:2379'],

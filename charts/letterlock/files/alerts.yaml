@@ -256,6 +256,15 @@ groups:
             The token may have been stolen. Delete the pod, and check who can read that pod's tokens or run commands in
             that pod
           guide: docs/how-to/runbook.md#a-pods-token-was-stolen
+      - alert: LetterlockAgentLimit
+        expr: increase(letterlock_agents_refused_total[10m]) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.instance }} refuses agents because it serves as many as it may'
+          description: >-
+            Refused agents try another server. If all servers are full, new pods do not start. Add replicas, or raise
+            resources.limits.memory or maxAgents
+          guide: docs/how-to/runbook.md#a-server-refuses-agents
       - alert: LetterlockGuardOpen
         expr: letterlock_guard_open == 1
         for: 5m
@@ -321,15 +330,15 @@ groups:
             certificate itself, and the log says why renewal failed
           guide: docs/how-to/runbook.md#a-certificate-expires-soon
       - alert: LetterlockMemory
-        expr: process_resident_memory_bytes{job="letterlock"} > 400 * 1024 * 1024
+        expr: process_resident_memory_bytes{job="letterlock"} > 0.8 * letterlock_memory_limit_bytes
         for: 15m
         labels: { severity: warning }
         annotations:
-          summary: '{{ $labels.instance }} uses more than 400 MiB of memory, twice the expected amount'
+          summary: '{{ $labels.instance }} uses more than 80% of its memory limit'
           description: >-
-            With the chart's default memory limit, the server is killed when it reaches 512 MiB. Raise
-            resources.limits.memory, or add a replica in durable mode. If usage stays high, report a bug, and include
-            the number of identities and the sizes of your one-time secrets
+            The server is killed when it reaches the limit. Raise resources.limits.memory, or add a replica in durable
+            mode. If usage stays high, report a bug, and include the numbers of agents and identities and the sizes of
+            your one-time secrets
           guide: docs/how-to/runbook.md#a-server-is-slow-or-uses-too-much-memory
       - alert: LetterlockBackupTooOld
         expr: time() - max(letterlock_backup_last_success_seconds) > max(letterlock_backup_max_age_seconds > 0)

@@ -33,6 +33,9 @@ publicOrigins:
 {{- if gt (int .Values.threads) 1 }}
 threads: {{ int .Values.threads }}
 {{- end }}
+{{- with .Values.maxAgents }}
+maxAgents: {{ int . }}
+{{- end }}
 init:
   certificates:
     {{- range $index, $_ := .Values.init.certificates }}

@@ -36,6 +36,8 @@ describe('disconnectPod()', () => {
       thumbprint: key.thumbprint,
       remoteAddress: '127.0.0.1',
       markAuthenticated: () => undefined,
+      onClose: () => undefined,
+      closeSoon: () => undefined,
     };
     const verdicts: boolean[] = [];
     disconnectPod({ closeWhere: (isToBeClosed) => void verdicts.push(isToBeClosed(caller)) }, uid);

@@ -5,21 +5,30 @@
 import { X509Certificate } from 'node:crypto';
 import type { Clock } from '@letterlock/core';
 import type { Logger } from 'pino';
-import { maxGrpcConnections, type GrpcListener, type GrpcListenerOptions } from '../grpc/grpc-listener.ts';
+import { toBuffer } from '../grpc/call-messages.ts';
+import type { GrpcListener, GrpcListenerOptions } from '../grpc/grpc-listener.ts';
 import { createConnectionPool, type SharedConnectionPool } from '../http/limits/share-connections.ts';
 
 const logIntervalSeconds = 60;
+const maxUnauthenticatedConnections = 1024;
+/**
+ * The authenticated connections that are allowed in addition to one for each agent, as a share of the limit on agents
+ * and at least. An agent has two connections for half a minute after it renews its certificate.
+ */
+const spareConnectionShare = 0.25;
+const minSpareConnections = 64;
 
 /** Creates the gRPC listener's connection limits. Reaching a limit is logged at most once a minute. */
 export function createGrpcConnectionLimits({
   clock,
   log,
+  maxAgents,
 }: {
+  readonly maxAgents: number;
   readonly clock: Clock;
   readonly log: Logger;
 }): NonNullable<GrpcListenerOptions['pools']> {
-  const createLimit = (whose: keyof typeof maxGrpcConnections): SharedConnectionPool => {
-    const most = maxGrpcConnections[whose];
+  const createLimit = (whose: string, most: number): SharedConnectionPool => {
     let nextLogSeconds = 0;
     return createConnectionPool(most, () => {
       const now = clock.monotonicSeconds();
@@ -28,7 +37,11 @@ export function createGrpcConnectionLimits({
       log.warn({ whose, most }, 'Closed a gRPC connection because the connection limit was reached');
     });
   };
-  return { strangers: createLimit('strangers'), believed: createLimit('believed') };
+  const spare = Math.max(minSpareConnections, Math.ceil(maxAgents * spareConnectionShare));
+  return {
+    strangers: createLimit('strangers', maxUnauthenticatedConnections),
+    believed: createLimit('believed', maxAgents + spare),
+  };
 }
 
 /**
@@ -41,7 +54,6 @@ export function disconnectPod(listener: Pick<GrpcListener, 'closeWhere'>, podUid
   // of agent certificates would stall the server at each pod deletion.
   listener.closeWhere(
     ({ certificate }) =>
-      Buffer.from(certificate).includes(name) &&
-      new X509Certificate(certificate).subjectAltName?.endsWith(name) === true,
+      toBuffer(certificate).includes(name) && new X509Certificate(certificate).subjectAltName?.endsWith(name) === true,
   );
 }

@@ -13,6 +13,7 @@ import { EtcdStore } from '../etcd/etcd-store.ts';
 import { buildMilliseconds, EtcdServer } from '../etcd/testing/etcd-server.ts';
 import { FakeApi } from '../kube/testing/fake-api.ts';
 import { systemClock } from '../process/system-clock.ts';
+import type { KubernetesServices } from '../session/kubernetes-ports.ts';
 import { createEtcdSettings } from '../testing/etcd-settings.ts';
 import { findPromtool, promtoolMilliseconds, Scrapes } from '../testing/alert-rules.ts';
 import { createFakeWorkloads } from '../testing/fake-workloads.ts';
@@ -27,17 +28,12 @@ import {
   type TestServer,
 } from '../testing/test-server.ts';
 import { StoreFaultInjector } from '../testing/troubled-store.ts';
+import { createGrpcSettings, enrolPod } from '../testing/watching-agents.ts';
 
 jest.setTimeout(120_000);
 
 /** The alerts that are too slow or too costly to trigger in a test. Their metric names and labels are still checked. */
-const notSeen = [
-  'LetterlockAuditBlocked',
-  'LetterlockAuditSinkSlow',
-  'LetterlockCaUnusable',
-  'LetterlockMemory',
-  'EtcdSlowDisk',
-];
+const notSeen = ['LetterlockAuditBlocked', 'LetterlockAuditSinkSlow', 'LetterlockCaUnusable', 'EtcdSlowDisk'];
 /** The tests of the unsealer, in the package `cli`, trigger these alerts and check the unsealer's own metrics. */
 const ofUnsealers = ['LetterlockUnsealerAbsent', 'LetterlockUnsealerHolding', 'LetterlockUnsealerBlocked'];
 const quotaBackendBytes = 33_554_432;
@@ -352,6 +348,40 @@ describe('the alerts fire for', () => {
     client.close();
     await scrapes.takeWhen(targets, /letterlock_enrolment_alarms_total 1\n/);
     expect(listFiring(scrapes)).toContain('LetterlockEnrolmentAlarm');
+  });
+
+  test('an agent beyond the limit, which is served once another agent has left', async () => {
+    const unsealed = Promise.withResolvers<KubernetesServices | undefined>();
+    const fake = createFakeWorkloads({ unsealed: unsealed.resolve });
+    using grpc = await createGrpcSettings();
+    const server = await start({ ...fake.flags, ...grpc.flags, 'max-agents': '1' }, { workloadPorts: fake.ports });
+    const { workloads } = (await unsealed.promise)!;
+    const targets = { letterlock: server.healthOrigin };
+    const scrapes = new Scrapes(program);
+    const [first, second] = [await enrolPod(server, fake), await enrolPod(server, fake)];
+    // An agent that renews its certificate has two connections, and needs only one place.
+    for (const agent of [first.watch(grpc.port), first.watch(grpc.port)]) await agent.received(2);
+    await scrapes.takeWhen(targets, /letterlock_agents 1\n[^]*letterlock_agents_limit 1\n/);
+    expect(listFiring(scrapes)).not.toContain('LetterlockAgentLimit');
+    using refused = second.watch(grpc.port);
+    expect(await refused.closed).toBe('unavailable');
+    await scrapes.takeWhen(targets, /letterlock_agents_refused_total [1-9]/);
+    expect(listFiring(scrapes)).toContain('LetterlockAgentLimit');
+    await workloads.podGone(first.uid);
+    await scrapes.takeWhen(targets, /letterlock_agents 0\n/);
+    using served = second.watch(grpc.port);
+    await served.received(2);
+  });
+
+  test.each([
+    { limit: 1000, fires: false },
+    { limit: 990, fires: true },
+  ])('a server that uses 799 bytes of a memory limit of $limit', async ({ limit, fires }) => {
+    const text = `process_resident_memory_bytes 799\nletterlock_memory_limit_bytes ${limit}\n#`;
+    const scrapes = new Scrapes(program);
+    await scrapes.take({ letterlock: `data:,${encodeURIComponent(text)}` });
+    expect(scrapes.evaluate().holding.includes(ofTheProcess)).toBe(fires);
+    if (fires) seen.add(ofTheProcess);
   });
 
   test('a pod that requests the agent but was created without it', async () => {

@@ -6,6 +6,7 @@
 import type { NonceAuthority } from '@letterlock/core';
 import { toVerifyingKey } from '@letterlock/crypto';
 import type { RunningAudit } from '../audit/run-audit.ts';
+import { AgentLimit } from '../grpc/agent-limit.ts';
 import { createAgentService } from '../grpc/agent-service.ts';
 import { createGrpcListener } from '../grpc/grpc-listener.ts';
 import { createPeerService } from '../grpc/peer-service.ts';
@@ -35,6 +36,8 @@ export interface Listeners {
    * @throws A system error, such as EADDRINUSE, if a listener cannot bind its address.
    */
   readonly listen: () => Promise<string>;
+  /** Returns the number of agents that this replica serves. */
+  readonly countAgents: () => number;
   /** Closes all gRPC connections from a pod. */
   readonly disconnect: (podUid: string) => void;
   /** Closes the listeners, and gives requests in flight up to 10 s to finish. */
@@ -80,17 +83,21 @@ export function createListeners(dependencies: ListenersOptions): Listeners {
     refused: (reason) => metrics.peerRefused(reason),
   });
   const closing = new AbortController();
+  const limit = new AgentLimit(config.maxAgents, metrics.agentRefused);
   const grpc =
     config.listen.grpc === undefined
       ? undefined
       : createGrpcListener({
           ...certificates.own,
           readPublicKey: toVerifyingKey,
-          pools: createGrpcConnectionLimits({ clock, log }),
+          pools: createGrpcConnectionLimits({ clock, log, maxAgents: config.maxAgents }),
           services:
             workloadPorts === undefined
               ? [peers]
-              : [peers, createAgentService({ calls: createAgentCalls(services, { closing: closing.signal }), log })],
+              : [
+                  peers,
+                  createAgentService({ calls: createAgentCalls(services, { closing: closing.signal }), limit, log }),
+                ],
           log,
         });
   certificates.onChange(() => {
@@ -103,6 +110,7 @@ export function createListeners(dependencies: ListenersOptions): Listeners {
       if (grpc !== undefined) await listen(grpc.server, config.listen.grpc!, { setting: 'listen.grpc', log });
       return publicOrigins[0]!;
     },
+    countAgents: () => limit.count,
     disconnect(podUid) {
       if (grpc !== undefined) disconnectPod(grpc, podUid);
     },

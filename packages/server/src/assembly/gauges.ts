@@ -9,6 +9,7 @@ import { serviceStates } from '@letterlock/protocol';
 import { Counter, Gauge, type Registry } from 'prom-client';
 import type { RunningAudit } from '../audit/run-audit.ts';
 import type { SinkStatus } from '../audit/sink-queue.ts';
+import { readMemoryLimit } from '../process/machine-facts.ts';
 import { blockedReasons } from '../upgrades/follow-upgrades.ts';
 import type { OpenedKubernetes } from './open-kubernetes.ts';
 import { findUnreadyReasons, toReasonLabel, unreadyReasons, type ReadinessSources } from './readiness.ts';
@@ -19,6 +20,7 @@ export type GaugeSources = ReadinessSources &
   Pick<ServerParts, 'installation' | 'storage' | 'certificates' | 'config'> & {
     readonly audit: RunningAudit;
     readonly redeemed: RedeemedNonces;
+    readonly countAgents: () => number;
     readonly kubernetes: OpenedKubernetes | undefined;
   };
 
@@ -42,6 +44,11 @@ const gauges: Readonly<Record<string, readonly [help: string, read: Read, label?
   letterlock_remembered_nonces: [
     'Number of used nonces that this replica remembers in order to reject replayed requests',
     ({ redeemed }) => redeemed.generations.reduce((sum, { size }) => sum + size, 0),
+  ],
+  letterlock_agents: ['Agents that are connected to this replica', ({ countAgents }) => countAgents()],
+  letterlock_agents_limit: [
+    'Number of agents that this replica serves at most (maxAgents)',
+    ({ config }) => config.maxAgents,
   ],
   letterlock_pods_not_injected: [
     'Pods that request agent injection but have no agent container; reported only by the leader replica',
@@ -98,6 +105,10 @@ const gauges: Readonly<Record<string, readonly [help: string, read: Read, label?
     ({ clock }) => Number(clock.doubt !== undefined),
   ],
   process_resident_memory_bytes: ['Resident memory', () => process.memoryUsage.rss()],
+  letterlock_memory_limit_bytes: [
+    "The container's memory limit, or the host's memory if there is no lower limit",
+    readMemoryLimit,
+  ],
   letterlock_guard_open: [
     '1 for each admission policy that failed to reject a forbidden test request; reported only by the leader replica',
     ({ kubernetes }) => [...(kubernetes?.probeResults() ?? [])].map(([guard, isOpen]) => [guard, Number(isOpen)]),

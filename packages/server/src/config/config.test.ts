@@ -8,7 +8,7 @@ import { describeConfig, loadConfig, type ConfigFault, type LoadConfigOptions } 
 import { createAdmin, createIdentity } from '../testing/test-server.ts';
 
 const admins = ['one', 'two'].map((name) => createAdmin(name).pem);
-const machine = { firstBindablePort: 1024, swappedBytes: 0, swapDisks: [], maxThreads: 16 };
+const machine = { firstBindablePort: 1024, swappedBytes: 0, swapDisks: [], maxThreads: 16, memoryBytes: 2 ** 29 };
 const valid = { 'trust-domain': 'test.example', store: 'memory', 'init-certificates': admins } as const;
 const { id } = createIdentity();
 const aFingerprint = 'A'.repeat(43);
@@ -555,6 +555,17 @@ describe('loadConfig()', () => {
       at: 'store.memory.refuseSwap',
       message: expect.stringContaining(message),
     });
+  });
+
+  test.each([
+    { name: "2,048 agents with the chart's default memory limit", mebibytes: 512, flags: {}, expected: 2048 },
+    { name: 'no fewer than 2,048 agents with less memory', mebibytes: 128, flags: {}, expected: 2048 },
+    { name: 'more agents with more memory', mebibytes: 1024, flags: {}, expected: 6144 },
+    { name: 'at most 16,384 agents by default', mebibytes: 65_536, flags: {}, expected: 16_384 },
+    { name: 'the configured number of agents', mebibytes: 1024, flags: { 'max-agents': '10' }, expected: 10 },
+  ])('allows $name', ({ mebibytes, flags, expected }) => {
+    const facts = { ...machine, memoryBytes: mebibytes * 2 ** 20 };
+    expect(loadConfig({ ...withFlags(flags), machine: facts }).maxAgents).toBe(expected);
   });
 
   test('refuses more threads than the platform supports', () => {

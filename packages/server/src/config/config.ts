@@ -8,6 +8,7 @@ import { computeRotationTimes, type InjectionSettings, type RotationTimes } from
 import { readMachineFacts, type MachineFacts } from '../process/machine-facts.ts';
 import { checkSettings } from './checks.ts';
 import { ConfigError, type ConfigFault } from './faults.ts';
+import { computeDefaultMaxAgents } from './max-agents.ts';
 import { readSettings } from './read-settings.ts';
 import { describedSettings, type SettingDescription, type SettingKey, type SettingValues } from './settings.ts';
 import { readSources, type ConfigInputs } from './sources.ts';
@@ -58,9 +59,10 @@ export function loadConfig(options: LoadConfigOptions): Config {
     renewBefore: settings['ca.renewBefore'],
     overlap: settings['ca.overlap'],
   });
-  faults.push(...checkSettings(settings, ca, options.machine ?? readMachineFacts()));
+  const machine = options.machine ?? readMachineFacts();
+  faults.push(...checkSettings(settings, ca, machine));
   if (faults.length > 0) throw new ConfigError(faults);
-  return deepFreeze({ ...compose(settings, ca), notes, ignoredVariables });
+  return deepFreeze({ ...compose(settings, ca, machine), notes, ignoredVariables });
 }
 
 /**
@@ -77,7 +79,7 @@ type Mapping<Prefix extends string> = {
  * Arranges the flat settings as a nested object. `Config` is inferred from the result, so a new setting in an existing
  * group appears in that type automatically.
  */
-function compose(settings: SettingValues, ca: RotationTimes) {
+function compose(settings: SettingValues, ca: RotationTimes, machine: MachineFacts) {
   const mapping = <Prefix extends string>(prefix: Prefix): Mapping<Prefix> =>
     Object.fromEntries(
       Object.entries(settings)
@@ -92,6 +94,7 @@ function compose(settings: SettingValues, ca: RotationTimes) {
   const { minimumTls, ...collector } = mapping('audit.collector.');
   return {
     ...mapping(''),
+    maxAgents: settings.maxAgents ?? computeDefaultMaxAgents(machine.memoryBytes),
     store: settings.store === 'memory' ? { memory: mapping('store.memory.') } : { etcd: mapping('store.etcd.') },
     listen: mapping('listen.'),
     tls: toTlsFiles(settings['tls.certFile'], settings['tls.keyFile']),

@@ -150,6 +150,10 @@ export const settings = {
     default: 1,
     help: 'Number of threads that serve the API. The main thread holds all state and makes all decisions; additional threads only handle connections. Use more than 1 if clients open many new connections and spare CPUs are available.',
   },
+  maxAgents: {
+    ...integerSetting(1, 100_000),
+    help: "Number of agents that this replica serves at once. Further agents are refused, and try another replica. The default follows from the container's memory limit, and is at least 2048.",
+  },
   publicOrigins: {
     ...listSetting(readers.publicOrigin),
     help: 'Origins (https://host:port) at which clients reach the API. A signed request is rejected unless it names one of these origins. Optional if listen.direct is a loopback address.',

@@ -170,11 +170,10 @@ describe('createBindingView()', () => {
 });
 
 describe('the changes that the view reports', () => {
-  const buildBinding = (serviceAccountNames: readonly string[], change: object = {}): KubernetesObject =>
-    ({
-      metadata: { name: 'db', namespace: 'shop', uid: 'b', generation: 1, resourceVersion: '1', ...change },
-      spec: { workload: { serviceAccountNames }, secrets: [{ name: 'db', keys: ['a'] }] },
-    }) as unknown as KubernetesObject;
+  const buildBinding = (serviceAccountNames: readonly string[], change: object = {}): KubernetesObject => ({
+    metadata: { name: 'db', namespace: 'shop', uid: 'b', generation: 1, resourceVersion: '1', ...change },
+    spec: { workload: { serviceAccountNames }, secrets: [{ name: 'db', keys: ['a'] }] },
+  });
   const buildPod = (change: object = {}): CachedPod => trimPod({ metadata: { ...metadata, ...change }, spec: {} });
   const [orders, billing] = ['orders', 'billing'].map((serviceAccount) => ({ namespace: 'shop', serviceAccount }));
 

@@ -8,7 +8,9 @@ import { ChangeSubscribers, WatchedRecords, type LiveBinding, type Permitted } f
 import { FakeBarrier, FakeBindings, FixedClock } from '@letterlock/core/testing';
 import { encodeDocument } from '@letterlock/protocol';
 import { createLog } from '../process/log.ts';
+import { AgentLimit } from './agent-limit.ts';
 import { createAgentService } from './agent-service.ts';
+import type { GrpcCaller } from './grpc-listener.ts';
 import { WatchHub, type WatchedSession } from '../agent-api/watch-hub.ts';
 
 type Stream = ServerWritableStream<Buffer, Buffer>;
@@ -16,7 +18,7 @@ type Stream = ServerWritableStream<Buffer, Buffer>;
 const hubs: WatchHub[] = [];
 
 /** Creates a service whose pods may each read one secret, and counts its active streams. */
-function createService() {
+function createService(maxAgents = 2048) {
   const facts = { following: 0, isAuthenticated: false };
   const session = {
     secrets: { latest: async () => 1 },
@@ -35,6 +37,7 @@ function createService() {
   };
   const service = createAgentService({
     log: createLog('silent'),
+    limit: new AgentLimit(maxAgents),
     calls: {
       handle: {} as never,
       issueNonce: () => 'nonce',
@@ -58,12 +61,16 @@ function createService() {
       },
     },
   });
-  const findCaller = (peer: string) => ({
+  const createCaller = (peer: string): GrpcCaller => ({
     thumbprint: `key of ${peer}`,
     certificate: new Uint8Array(0),
     remoteAddress: '10.0.0.1',
     markAuthenticated: () => (facts.isAuthenticated = true),
+    onClose: () => undefined,
+    closeSoon: () => undefined,
   });
+  const callers = new Map<string, GrpcCaller>();
+  const findCaller = (peer: string) => callers.set(peer, callers.get(peer) ?? createCaller(peer)).get(peer);
   const watch = service(findCaller).implementation['Watch'] as (stream: Stream) => void;
   return { facts, watch };
 }
@@ -110,7 +117,7 @@ describe('Watch', () => {
     const timers = (): number => process.getActiveResourcesInfo().filter((name) => name === 'Timeout').length;
     const cancelMany = async (rounds: number): Promise<void> => {
       for (let round = 0; round < rounds; round += 1) {
-        const streams = Array.from({ length: 500 }, () => open(watch));
+        const streams = Array.from({ length: 500 }, (_, index) => open(watch, `pod ${index}`));
         await Promise.all(streams.map(({ firstEvent }) => firstEvent));
         for (const { cancel } of streams) cancel();
         expect(await Promise.all(streams.map(({ over }) => over))).toEqual(streams.map(() => 0));
@@ -137,18 +144,25 @@ describe('Watch', () => {
     await over;
   });
 
-  test('is refused above 4,096 concurrent streams, and accepted again once one closes', async () => {
-    const { watch } = createService();
-    const streams = Array.from({ length: 4096 }, () => open(watch));
+  test('is refused above two streams for each allowed agent, and accepted again once one closes', async () => {
+    const { watch } = createService(2100);
+    const streams = Array.from({ length: 4200 }, (_, index) => open(watch, `pod ${index % 2100}`));
     await Promise.all(streams.map(({ firstEvent }) => firstEvent));
-    expect(await open(watch).over).toBe(8);
+    expect(await open(watch, 'pod 1').over).toBe(8);
     streams[0]!.cancel();
     await streams[0]!.over;
-    const later = open(watch);
+    const later = open(watch, 'pod 1');
     await later.firstEvent;
     for (const { cancel } of [...streams, later]) cancel();
     await Promise.all(streams.map(({ over }) => over));
   }, 20_000);
+
+  test('is refused for the agents beyond the limit, even if all of them arrive at once', async () => {
+    const { watch } = createService(2);
+    const streams = Array.from({ length: 4 }, () => open(watch));
+    const outcomes = streams.map(({ firstEvent, over }) => Promise.race([firstEvent.then(() => 'served'), over]));
+    expect(await Promise.all(outcomes)).toEqual(['served', 'served', 14, 14]);
+  });
 
   test('is refused for a pod that has eight streams, but not for other pods', async () => {
     const { watch } = createService();

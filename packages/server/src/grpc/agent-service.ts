@@ -14,6 +14,7 @@ import {
 } from '@grpc/grpc-js';
 import { decodeDocument, encodeEvent, headerNames, limits, ProblemError, type WatchEvent } from '@letterlock/protocol';
 import type { Logger } from 'pino';
+import type { AgentLimit } from './agent-limit.ts';
 import {
   toBuffer,
   defineByteMethod,
@@ -70,8 +71,9 @@ export interface AgentCalls {
 }
 
 const proofKey = 'letterlock-proof';
-/** The maximum number of Watch streams per process. */
-const maxStreams = 4096;
+/** The number of Watch streams that a process allows for each agent that it may serve, and in any case. */
+const streamsPerAgent = 2;
+const minStreams = 4096;
 /**
  * The maximum number of Watch streams per pod. A pod needs only one stream, and the margin allows for dead connections
  * that have not been detected yet.
@@ -79,8 +81,14 @@ const maxStreams = 4096;
 const maxStreamsPerPod = 8;
 const failedProofCodes: ReadonlySet<string> = new Set(['bad_proof', 'channel_required']);
 
-export function createAgentService(options: { readonly calls: AgentCalls; readonly log: Logger }): GrpcService {
-  const { calls, log } = options;
+export interface AgentServiceOptions {
+  readonly calls: AgentCalls;
+  readonly limit: AgentLimit;
+  readonly log: Logger;
+}
+
+export function createAgentService({ calls, limit, log }: AgentServiceOptions): GrpcService {
+  const maxStreams = Math.max(minStreams, streamsPerAgent * limit.max);
   let streams = 0;
   /** The number of streams per pod, indexed by the thumbprint of the pod's TLS key. */
   const streamsByPod = new Map<string, number>();
@@ -111,6 +119,8 @@ export function createAgentService(options: { readonly calls: AgentCalls; readon
     const receive = (name: string, peer: string, request: Buffer, metadata: Metadata): AgentCall => {
       const caller = findCaller(peer);
       if (caller === undefined) throw new ProblemError('bad_proof', { reason: 'client_key' });
+      // Refuse before any signature is verified, so that a full replica spends little on the agents that it turns away.
+      limit.requireRoom(caller);
       calls.checkCaller(caller);
       requireSmallMetadata(metadata);
       const body = decodeDocument(request);
@@ -131,7 +141,9 @@ export function createAgentService(options: { readonly calls: AgentCalls; readon
       const problem = toProblem(error);
       const { code, reason } = problem;
       if (failedProofCodes.has(code)) calls.proofFailed(findCaller(peer));
-      const level = code === 'internal' ? 'error' : code === 'bad_nonce' ? 'debug' : 'info';
+      // Thousands of agents may retry at a full replica. A metric counts those refusals.
+      const isRoutine = code === 'bad_nonce' || reason === 'agent_limit';
+      const level = code === 'internal' ? 'error' : isRoutine ? 'debug' : 'info';
       log[level]({ method: name, code, reason, error }, 'Refused an agent');
       return withNonce(problemToStatus(problem));
     };
@@ -146,7 +158,7 @@ export function createAgentService(options: { readonly calls: AgentCalls; readon
           const received = receive(name, call.getPeer(), call.request, call.metadata);
           requireProof(received);
           response = await calls.handle(name, received);
-          received.caller.markAuthenticated();
+          if (limit.take(received.caller)) received.caller.markAuthenticated();
         } catch (error) {
           done(refuse(error, name, call.getPeer()));
           return;
@@ -168,6 +180,8 @@ export function createAgentService(options: { readonly calls: AgentCalls; readon
           const leave = takeStream(received.caller.thumbprint);
           try {
             const emit = (event: WatchEvent): void => {
+              limit.requireRoom(received.caller);
+              limit.take(received.caller);
               received.caller.markAuthenticated();
               call.write(toBuffer(encodeEvent(event)));
             };

@@ -16,6 +16,7 @@ import { FakeAttestor, SealWorld } from '@letterlock/core/testing';
 import { certificatePem, createSelfSignedCertificate, toVerifyingKey, type SigningKey } from '@letterlock/crypto';
 import { canonicalBytes, limits, ProblemError } from '@letterlock/protocol';
 import { createLog } from '../process/log.ts';
+import { AgentLimit } from './agent-limit.ts';
 import { createAgentService } from './agent-service.ts';
 import { encodeDocument } from './call-messages.ts';
 import { createGrpcListener, type GrpcListener, type GrpcListenerOptions } from './grpc-listener.ts';
@@ -48,6 +49,7 @@ let callCount = 0;
 let isStoreOlder = false;
 /** Resolves with the abort signal of the next Watch stream. */
 let followed = Promise.withResolvers<AbortSignal>();
+const limit = new AgentLimit(1);
 const sessions: ClientHttp2Session[] = [];
 
 beforeAll(async () => {
@@ -75,6 +77,7 @@ beforeAll(async () => {
         refused: () => undefined,
       }),
       createAgentService({
+        limit,
         log,
         calls: {
           handle: {} as never,
@@ -406,6 +409,23 @@ describe('the gRPC listener', () => {
     const on = await connect();
     expect(on.remoteSettings.maxConcurrentStreams).toBe(64);
   });
+});
+
+test('closes the connection of an agent beyond the limit after refusing its call', async () => {
+  const other = new DisposableStack();
+  limit.take({ thumbprint: 'another agent', onClose: (leave) => other.defer(leave), closeSoon: () => undefined });
+  const session = await connect();
+  const stream = session.request({
+    ':method': 'POST',
+    ':path': '/letterlock.v1.Agent/Watch',
+    'content-type': 'application/grpc',
+    te: 'trailers',
+  });
+  stream.end(Buffer.alloc(5));
+  const [[headers]] = await Promise.all([once(stream, 'response'), once(session, 'close')]).finally(() =>
+    other.dispose(),
+  );
+  expect(headers).toMatchObject({ 'grpc-status': '14' });
 });
 
 /** Starts a listener that marks every caller as authenticated. */

@@ -32,6 +32,10 @@ export interface GrpcCaller {
   readonly remoteAddress: string;
   /** Marks the connection as authenticated. Call it after the client's signature on a call has been verified. */
   readonly markAuthenticated: () => void;
+  /** Calls the listener when the connection closes, or at once if it has closed. */
+  readonly onClose: (listener: () => void) => void;
+  /** Closes the connection after a short delay, in which a response can still be sent. */
+  readonly closeSoon: () => void;
 }
 
 /** Builds a gRPC service's definition and handlers. The handlers use `findCaller` to identify each call's client. */
@@ -79,11 +83,7 @@ export interface GrpcListener {
   close(timeoutMilliseconds: number): Promise<void>;
 }
 
-/**
- * The sizes of the pools for unauthenticated (`strangers`) and authenticated (`believed`) connections. Each pod has one
- * connection, which costs about 100 KiB.
- */
-export const maxGrpcConnections = { strangers: 1024, believed: 2048 } as const;
+const closeSoonMilliseconds = 250;
 const handshakeMilliseconds = 9000;
 /**
  * The number of bytes that all unauthenticated connections may send in total. grpc-js buffers an incomplete message
@@ -170,7 +170,13 @@ export function createGrpcListener(options: GrpcListenerOptions): GrpcListener {
       places?.strangers.release(tcpSocket);
       places?.believed.add(tcpSocket);
     };
-    callers.set(peer, { ...caller, socket, markAuthenticated });
+    const onClose = (listener: () => void): void =>
+      socket.destroyed ? listener() : void socket.once('close', listener);
+    let closing: NodeJS.Timeout | undefined;
+    const closeSoon = (): void => {
+      closing ??= setTimeout(() => socket.destroy(), closeSoonMilliseconds).unref();
+    };
+    callers.set(peer, { ...caller, socket, markAuthenticated, onClose, closeSoon });
     strangers.add(socket);
     socket.once('close', () => {
       strangers.delete(socket);
@@ -210,7 +216,7 @@ function formatPeer({ remoteAddress, remotePort }: Socket): string {
 function readCaller(
   socket: TLSSocket,
   readPublicKey: ReadPublicKey,
-): Omit<GrpcCaller, 'markAuthenticated'> | undefined {
+): Pick<GrpcCaller, 'thumbprint' | 'certificate' | 'remoteAddress'> | undefined {
   const certificate = socket.getPeerX509Certificate();
   if (certificate === undefined) return undefined;
   try {

@@ -3,6 +3,7 @@
  * @module
  */
 import { readFileSync } from 'node:fs';
+import { totalmem } from 'node:os';
 import { basename, join } from 'node:path';
 import { isSea } from 'node:sea';
 
@@ -17,9 +18,11 @@ export interface MachineFacts {
   readonly swapDisks: readonly string[];
   /** The maximum number of threads that the server can use on this platform. */
   readonly maxThreads: number;
+  /** The container's memory limit, or the host's memory if there is no lower limit. */
+  readonly memoryBytes: number;
 }
 
-/** Reads this host's limits on ports, swap and threads. On a system without /proc, it assumes the usual defaults. */
+/** Reads this host's limits on ports, swap, threads and memory. On a system without /proc, it assumes the usual defaults. */
 export function readMachineFacts(): MachineFacts {
   const status = readOptional('/proc/self/status');
   const effective = BigInt(`0x${/^CapEff:\s*([0-9a-f]+)$/m.exec(status)?.[1] ?? '0'}`);
@@ -33,7 +36,14 @@ export function readMachineFacts(): MachineFacts {
     // The standalone executable cannot start worker threads, because a worker needs its own entry file. Only Linux lets
     // several worker threads share a port (SO_REUSEPORT), so other systems get the main thread and one worker.
     maxThreads: isSea() ? 1 : process.platform === 'linux' ? Infinity : 2,
+    memoryBytes: readMemoryLimit(),
   };
+}
+
+/** Returns the container's memory limit in bytes, or the host's memory if there is no lower limit. */
+export function readMemoryLimit(): number {
+  // Without a limit, `constrainedMemory` returns either 0 or a huge number.
+  return Math.min(process.constrainedMemory() || Infinity, totalmem());
 }
 
 function readOptional(path: string): string {

@@ -60,6 +60,10 @@ const counters = {
     name: 'enrolment_alarms_total',
     help: 'Attempts to enrol an already enrolled agent with a different key although the agent has not restarted. Each attempt suggests a stolen ServiceAccount token; alert on any increase',
   },
+  agentRefused: {
+    name: 'agents_refused_total',
+    help: 'Calls from agents that were refused because this replica already serves its limit of agents',
+  },
   certificateReloaded: {
     name: 'certificate_reloads_total',
     help: 'Reloads of the certificate files, by outcome',
