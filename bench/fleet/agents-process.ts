@@ -54,7 +54,7 @@ function pickEndpoint(host: string): Promise<dns.LookupAddress[]> {
 
 // The SDK and Node's sockets both ask for all addresses of a name, the first with a promise and the second with a callback.
 Object.assign(dns.promises, { lookup: pickEndpoint });
-Object.assign(dns, { lookup: callbackify((host: string, _: dns.LookupOptions) => pickEndpoint(host)) });
+Object.assign(dns, { lookup: callbackify((host: string, _options: dns.LookupOptions) => pickEndpoint(host)) });
 syncBuiltinESMExports();
 
 const functions = {

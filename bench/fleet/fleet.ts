@@ -112,7 +112,8 @@ export class Fleet implements AsyncDisposable {
       this.#workers.push(this.#resources.use(new Child(new URL('agents-process.ts', import.meta.url))));
     await this.#publishEndpoints();
     const feed = async (worker: Child<AgentsFunctions>): Promise<void> => {
-      while (this.#agents < total && signal?.aborted !== true) {
+      while (this.#agents < total) {
+        if (signal?.aborted === true) return;
         const numbers = Array.from({ length: Math.min(batchSize, total - this.#agents) }, () => this.#agents++);
         const wanted = numbers.map((number) => ({ number, binding: chooseBinding(number, this.#options.bindings) }));
         const pods = await this.api.call('createPods', { pods: wanted, settings: this.#settings });

@@ -3,11 +3,12 @@ import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { describeMachine } from '../kubernetes/figures.ts';
 import { idle } from './idle.ts';
+import { limit } from './limit.ts';
 import { renewal } from './renewal.ts';
 import { scale } from './scale.ts';
 import type { Scenario } from './scenario.ts';
 
-const scenarios: Readonly<Record<string, Scenario>> = { scale, idle, renewal };
+const scenarios: Readonly<Record<string, Scenario>> = { scale, idle, limit, renewal };
 const usage = `Usage: make bench-fleet ARGUMENTS='[SCENARIO...] [OPTION...]'
 
 Scenarios (default: scale):

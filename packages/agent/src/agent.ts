@@ -79,7 +79,8 @@ const socketName = 'agent.sock';
  * @throws If a secret is missing and the pod must not wait any longer.
  */
 export async function runAgent(options: AgentOptions): Promise<number> {
-  const { settings, paths = agentPaths, log, signal: outer, tunesV8 = true } = options;
+  const { settings, log, signal: outer, tunesV8 = true } = options;
+  const paths: AgentPaths = options.paths ?? agentPaths;
   const nowSeconds = (): number => Math.floor(Date.now() / 1000);
   const stop = new AbortController();
   const signal = AbortSignal.any([outer, stop.signal]);

@@ -1,22 +1,33 @@
 /** Exponential backoff with an upper limit, and with jitter so that pods do not all retry at once. @module */
 import { randomInt } from 'node:crypto';
 
-export class Backoff {
-  readonly #initial: number;
-  readonly #max: number;
-  #failures = 0;
+export interface BackoffOptions {
+  readonly initialMilliseconds: number;
+  readonly maxMilliseconds: number;
+  /**
+   * The longest random time that is added to the first delay after a success. Many pods can lose the same replica at
+   * once, and the first delay alone is too short to spread them out. Default: 0.
+   */
+  readonly spreadMilliseconds?: number;
+}
 
-  constructor(options: { readonly initialMilliseconds: number; readonly maxMilliseconds: number }) {
-    this.#initial = options.initialMilliseconds;
-    this.#max = options.maxMilliseconds;
+export class Backoff {
+  readonly #options: BackoffOptions;
+  #failures = 0;
+  #hasSucceeded = false;
+
+  constructor(options: BackoffOptions) {
+    this.#options = options;
   }
 
   get failures(): number {
     return this.#failures;
   }
 
+  /** Records a success. */
   reset(): void {
     this.#failures = 0;
+    this.#hasSucceeded = true;
   }
 
   /**
@@ -24,8 +35,10 @@ export class Backoff {
    * @returns The delay before the next attempt, in milliseconds. Half of the delay is fixed and half is random.
    */
   recordFailure(): number {
-    const delay = Math.min(this.#max, this.#initial * 2 ** Math.min(this.#failures, 30));
+    const { initialMilliseconds, maxMilliseconds, spreadMilliseconds = 0 } = this.#options;
+    const delay = Math.min(maxMilliseconds, initialMilliseconds * 2 ** Math.min(this.#failures, 30));
+    const spread = this.#hasSucceeded && this.#failures === 0 ? randomInt(spreadMilliseconds + 1) : 0;
     this.#failures += 1;
-    return Math.ceil(delay / 2) + randomInt(Math.floor(delay / 2) + 1);
+    return Math.ceil(delay / 2) + randomInt(Math.floor(delay / 2) + 1) + spread;
   }
 }

@@ -113,6 +113,11 @@ export class GrpcChannel {
   /** Refuses new calls, and lets the calls in progress finish. */
   close(): void {
     this.#isClosed = true;
+    this.disconnect();
+  }
+
+  /** Closes the connection once the calls in progress have finished. The next call opens a new connection. */
+  disconnect(): void {
     if (this.#session?.connecting === true) this.#session.destroy();
     else this.#session?.close();
   }

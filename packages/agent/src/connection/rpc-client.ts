@@ -65,6 +65,11 @@ const callMilliseconds = 10_000;
 const graceMilliseconds = 30_000;
 const nonceAttempts = 3;
 const maxCachedNonces = 4;
+/**
+ * The errors that another replica may not have, such as a full replica or a lost connection to the store. `sealed` is
+ * not among them, because sealing affects all replicas, and only the open connection can still report that reason.
+ */
+const replicaProblems: ReadonlySet<ProblemCode> = new Set(['unavailable', 'rate']);
 const detailsKey = 'grpc-status-details-bin';
 const proofKey = 'letterlock-proof';
 const servicePath = '/letterlock.v1.Agent/';
@@ -133,15 +138,25 @@ export class RpcClient {
   }
 
   /**
-   * Streams changes to the pod's secrets. Resolves when the stream closes, which happens periodically.
+   * Streams changes to the pod's secrets. Resolves when the stream closes, which happens periodically. If the replica
+   * cannot serve the stream, the next call opens a new connection, so that the Service can choose another replica.
    * @throws ProblemError
    */
-  watch(onEvent: (event: WatchEvent) => void, signal: AbortSignal): Promise<void> {
+  async watch(onEvent: (event: WatchEvent) => void, signal: AbortSignal): Promise<void> {
     const both = AbortSignal.any([signal, this.#retired.signal]);
     const onMessage = (message: Buffer): void => onEvent(decodeEvent(message));
-    return retryOnBadNonce(() =>
-      this.#send('Watch', Buffer.from('{}'), { nonce: this.#nonces.pop(), signal: both, onMessage }),
-    );
+    try {
+      await retryOnBadNonce(() =>
+        this.#send('Watch', Buffer.from('{}'), { nonce: this.#nonces.pop(), signal: both, onMessage }),
+      );
+    } catch (error) {
+      if (!both.aborted && error instanceof ProblemError && replicaProblems.has(error.code)) {
+        this.#channel.disconnect();
+        // A nonce is valid only at the replica that issued it.
+        this.#nonces = [];
+      }
+      throw error;
+    }
   }
 
   /** Cancels the Watch stream, and closes the connection after a grace period for pending calls. */

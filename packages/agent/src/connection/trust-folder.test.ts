@@ -56,6 +56,29 @@ describe('TrustFolder', () => {
     expect([trust.read().seq, trust.read().seq]).toEqual([8, 8]);
   });
 
+  test('verifies unchanged files only once', () => {
+    write();
+    const trust = open();
+    expect(trust.read()).toBe(trust.read());
+  });
+
+  test('rejects unchanged files once the bundle has expired', () => {
+    write();
+    let now = nowSeconds;
+    const trust = new TrustFolder({ folder, pinned: undefined, nowSeconds: () => now });
+    trust.read();
+    now += 61;
+    expect(() => trust.read()).toThrow(expect.objectContaining({ reason: 'bundle_expired' }));
+  });
+
+  test('rejects an unchanged bundle after the instance key was replaced', () => {
+    write();
+    const trust = open();
+    trust.read();
+    writeFileSync(join(folder, 'instance-key.json'), JSON.stringify(getVerifyingKey(other).jwk));
+    expect(() => trust.read()).toThrow(expect.objectContaining({ code: 'bad_proof' }));
+  });
+
   test('accepts a lower sequence number from a new instance key', () => {
     write();
     const trust = open();

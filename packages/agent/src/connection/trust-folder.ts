@@ -31,6 +31,8 @@ export class TrustFolder {
    * indexed by the service key (instance key) that signed the bundle.
    */
   readonly #seen = new Map<string, number>();
+  /** The last accepted files. The agent polls them for as long as it runs, and they rarely change. */
+  #accepted: { readonly jwk: string; readonly jws: string; readonly exp: number; readonly trust: Trust } | undefined;
 
   constructor(options: TrustFolderOptions) {
     this.#options = options;
@@ -43,7 +45,11 @@ export class TrustFolder {
    */
   read(): Trust {
     const { folder, pinned, nowSeconds } = this.#options;
-    const instanceKey = importVerifyingKey(readJwk(readText(join(folder, trustConfigMap.instanceKey))));
+    const jwk = readText(join(folder, trustConfigMap.instanceKey));
+    const jws = readText(join(folder, trustConfigMap.bundle));
+    const accepted = this.#accepted;
+    if (accepted?.jwk === jwk && accepted.jws === jws && nowSeconds() <= accepted.exp) return accepted.trust;
+    const instanceKey = importVerifyingKey(readJwk(jwk));
     if (pinned !== undefined && instanceKey.thumbprint !== pinned) {
       throw new ProblemError('bad_proof', {
         reason: 'instance_key_not_pinned',
@@ -51,10 +57,11 @@ export class TrustFolder {
       });
     }
     const minSeq = this.#seen.get(instanceKey.thumbprint) ?? 0;
-    const jws = readText(join(folder, trustConfigMap.bundle));
-    const { certs, seq } = verifyBundle(jws, instanceKey, { nowSeconds: nowSeconds(), minSeq });
+    const { certs, seq, exp } = verifyBundle(jws, instanceKey, { nowSeconds: nowSeconds(), minSeq });
     this.#seen.set(instanceKey.thumbprint, seq);
-    return { instanceKey, seq, caCertificates: certs.map((der) => certificatePem(decodeBase64url(der))) };
+    const trust = { instanceKey, seq, caCertificates: certs.map((der) => certificatePem(decodeBase64url(der))) };
+    this.#accepted = { jwk, jws, exp, trust };
+    return trust;
   }
 }
 

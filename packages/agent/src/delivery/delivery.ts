@@ -51,7 +51,7 @@ export interface DeliveryOptions extends Telemetry {
  */
 type ReadFailure = Pick<HeldBack, 'reason'> & { readonly problem: AgentProblem | undefined };
 
-const backoffLimits = { initialMilliseconds: 200, maxMilliseconds: 10_000 };
+const backoffLimits = { initialMilliseconds: 200, maxMilliseconds: 10_000, spreadMilliseconds: 2000 };
 const defaultWaitSeconds = 240;
 /** How long the agent collects changes to secrets before it rewrites the files, so that a burst causes one rewrite. */
 const gatherMilliseconds = 20;

@@ -1,0 +1,34 @@
+import { describe, expect, test } from '@jest/globals';
+import { Backoff } from './backoff.ts';
+
+const limits = { initialMilliseconds: 200, maxMilliseconds: 1000, spreadMilliseconds: 2000 };
+
+/** Returns the shortest and the longest delay that 500 pods choose after the same history. */
+function findRange(history: (backoff: Backoff) => void): { readonly min: number; readonly max: number } {
+  const delays = Array.from({ length: 500 }, () => {
+    const backoff = new Backoff(limits);
+    history(backoff);
+    return backoff.recordFailure();
+  });
+  return { min: Math.min(...delays), max: Math.max(...delays) };
+}
+
+describe('Backoff', () => {
+  test.each([
+    { name: 'the first failure of a new pod', events: '', from: 100, to: 200 },
+    { name: 'the second failure', events: 'F', from: 200, to: 400 },
+    { name: 'many failures', events: 'F'.repeat(40), from: 500, to: 1000 },
+    { name: 'the first failure that follows a success', events: 'FFFS', from: 100, to: 2200 },
+    { name: 'the second failure that follows a success', events: 'SF', from: 200, to: 400 },
+  ])('spreads the delays from $from to $to ms after $name', ({ events, from, to }) => {
+    const { min, max } = findRange((backoff) => {
+      for (const event of events) {
+        if (event === 'S') backoff.reset();
+        else backoff.recordFailure();
+      }
+    });
+    expect(min).toBeGreaterThanOrEqual(from);
+    expect(max).toBeLessThanOrEqual(to);
+    expect(max - min).toBeGreaterThan((to - from) / 2);
+  });
+});
