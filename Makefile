@@ -46,7 +46,7 @@ bench-agent: program ## Measure the memory use of the agent and the keeper (need
 bench-kubernetes: setup ## Benchmark admission, enrolment and pod startup (needs Linux, root, Go; ARGUMENTS=--help)
 	@bench/kubernetes.sh $(ARGUMENTS)
 
-bench-fleet: program ## Run thousands of agents against real replicas on loopback (needs Linux, Go; ARGUMENTS=--help)
+bench-fleet: setup ## Run thousands of agents against real replicas on loopback (needs Linux, Go; ARGUMENTS=--help)
 	@bench/fleet.sh $(ARGUMENTS)
 
 bench-peers: program ## Compare one-time secrets with OpenBao's response wrapping (needs Go and pip)

@@ -6,6 +6,7 @@ set -eu
 here=$(cd "$(dirname "$0")" && pwd)
 . "$here/common.sh"
 export PATH="$here/../node_modules/.bin:$PATH"
+make -s -C "$here/.." program
 build_etcd
 isolate_network "$0" "$@"
 exec node --conditions=@letterlock/source --disable-warning=ExperimentalWarning "$here/fleet/main.ts" "$@"
