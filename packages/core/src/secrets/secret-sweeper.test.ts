@@ -1,6 +1,7 @@
 /** Tests which versions the sweeper deletes and counts, and the quota that depends on that count. @module */
 import { beforeEach, describe, expect, test } from '@jest/globals';
 import { canonicalBytes } from '@letterlock/protocol';
+import { announceWrites, ChangeSubscribers } from '../store/index.ts';
 import { JournalStore } from '../store/testing/journal-store.ts';
 import { getVersionEnvelopePath, versions } from './secret-record.ts';
 import { path, reader, readReceipt, SecretsWorld, writer } from './testing/secrets-world.ts';
@@ -184,5 +185,62 @@ describe('the quota of live versions', () => {
     await secrets.sweep({ limit: 100 });
     expect(secrets.live).toBe(2);
     await expect(world.write(await world.make(3), writer, secrets)).rejects.toMatchObject({ code: 'rate' });
+  });
+});
+
+describe('a sweeper that follows the changes in the store', () => {
+  /** Stores two versions, of which the second expires after 100 seconds, and scans them once. */
+  async function start() {
+    const changes = new ChangeSubscribers();
+    world = new SecretsWorld({
+      store: (memory) => {
+        const announced = announceWrites(memory);
+        announced.changes.subscribe([''], changes);
+        return announced.store;
+      },
+    });
+    const subscription = world.secrets.sweepOnChanges(changes);
+    await world.write(await world.make(1));
+    await world.write(await world.make(2, { exp: world.clock.nowSeconds() + 100 }));
+    const sweep = (limit = 10) => world.secrets.sweep({ limit });
+    await sweep();
+    return { changes, subscription, sweep };
+  }
+
+  test('reads nothing until a version expires, and then deletes its envelope', async () => {
+    const { sweep } = await start();
+    world.clock.advance(99);
+    expect(await sweep()).toMatchObject({ visited: 0, isPassComplete: true });
+    expect(world.secrets.live).toBe(2);
+    world.clock.advance(1);
+    expect(await sweep()).toMatchObject({ expired: 1 });
+  });
+
+  test('scans once more after a version was written during a scan', async () => {
+    const { changes, sweep } = await start();
+    changes.missed();
+    expect(await sweep(1)).toMatchObject({ visited: 1, isPassComplete: false });
+    await world.write(await world.make(3));
+    await sweep();
+    expect(await sweep()).toMatchObject({ visited: 3 });
+    expect(await sweep()).toMatchObject({ visited: 0 });
+  });
+
+  test('finds an unreported damaged record after five minutes, and then in every scan', async () => {
+    const { sweep } = await start();
+    world.clock.advance(100);
+    for (let scan = 0; scan < 2; scan += 1) await sweep();
+    const key = versions.getKey(world.barrier, { path, ver: 1 });
+    await world.memory.transact({ compare: [], then: [{ do: 'put', key, value: new Uint8Array(64) }] });
+    world.clock.advance(299);
+    expect(await sweep()).toMatchObject({ damaged: 0 });
+    world.clock.advance(1);
+    expect([await sweep(), await sweep()]).toMatchObject([{ damaged: 1 }, { damaged: 1 }]);
+  });
+
+  test('scans at every call once it has stopped following', async () => {
+    const { subscription, sweep } = await start();
+    subscription[Symbol.dispose]();
+    expect(await sweep()).toMatchObject({ visited: 2 });
   });
 });

@@ -62,6 +62,7 @@ export function openSession(keys: Unsealed, server: ServerProcess): Session {
   const services = createServices(keys, server, workloads);
   const initial = runInitialState({ config, store, barrier, log, ...services });
   track(initial.stop);
+  components.use(services.secrets.sweepOnChanges(server.storage.changes));
   track(runSweeper({ session: services, installation, metrics, log }));
   track(runKeyRotation(keys, { installation, store, clock, log, trustDomain: config.trustDomain }));
   if (config.peers.length > 0) track(runOwnStartClaim({ installation, log }));
