@@ -54,6 +54,7 @@
 #+ /data/letterlock.yaml/audit/collector: {"caFile":"/audit/ca.crt","minimumTls":"1.2"}
 #+ /data/letterlock.yaml/log/level: "debug"
 #+ /data/letterlock.yaml/threads: 2
+#+ /data/letterlock.yaml/maxAgents: 5000
 #+ /data/letterlock.yaml/pinnedInstanceKey: "AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA"
 --- # v1 ConfigMap letterlock-system/letterlock-installation
 # everything:
@@ -130,7 +131,7 @@
 # everything:
 #+ /spec/replicas: 5
 #+ /spec/template/metadata/labels/team: "a"
-#+ /spec/template/metadata/annotations/letterlock.dev/configuration: "dde762813275606a5efda965c017cedab5d509222e19ac5922108c8f5914bcc7"
+#+ /spec/template/metadata/annotations/letterlock.dev/configuration: "cac80f72707823c70d2021c191a3ec39465936414c12ca3e368320c663c37510"
 #+ /spec/template/metadata/annotations/example.com/scrape: "true"
 #+ /spec/template/spec/nodeSelector/kubernetes.io/arch: "amd64"
 #- /spec/template/spec/tolerations: {"effect":"NoExecute","key":"node.kubernetes.io/not-ready","operator":"Exists","tolerationSeconds":30}
