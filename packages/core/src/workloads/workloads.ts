@@ -4,7 +4,7 @@
  * enrolment record has been stored.
  * @module
  */
-import { verifyKeyset, type Keyset, type VerifyingKey } from '@letterlock/crypto';
+import { readStoredKeyset, type Keyset, type VerifyingKey } from '@letterlock/crypto';
 import {
   encodeBase64url,
   formatWorkloadUri,
@@ -126,7 +126,7 @@ export class Workloads {
         if (row === undefined || id !== row.kid || key.thumbprint !== row.kid) return undefined;
         if (row.ns !== identity.ns || row.sa !== identity.sa) return undefined;
         const known = this.#keysets.get(key);
-        const keyset = known?.jws === row.keyset ? known.keyset : verifyKeyset(row.keyset);
+        const keyset = known?.jws === row.keyset ? known.keyset : readStoredKeyset(row.keyset, key);
         this.#keysets.set(key, { jws: row.keyset, keyset });
         const workload = { ...identity, by: 'svid', nodeUid: row.node } as const;
         return { id, verifyingKey: keyset.sig, keyset, isAdmin: false, workload };

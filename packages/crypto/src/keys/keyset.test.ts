@@ -6,8 +6,15 @@ import { generateKeyPairSync } from 'node:crypto';
 import { describe, expect, test } from '@jest/globals';
 import { typ, type JcsObject } from '@letterlock/protocol';
 import { signJws } from '../jose/jws.ts';
-import { generateOpeningKey, generateSigningKey, getSealingKey, toSealingKey, toSigningKey } from './keys.ts';
-import { createKeyset, verifyKeyset } from './keyset.ts';
+import {
+  generateOpeningKey,
+  generateSigningKey,
+  getSealingKey,
+  getVerifyingKey,
+  toSealingKey,
+  toSigningKey,
+} from './keys.ts';
+import { createKeyset, readStoredKeyset, verifyKeyset } from './keyset.ts';
 import { withFlippedBit, withHeader } from '../testing/compact.ts';
 import { captureProblem } from '../testing/problems.ts';
 
@@ -90,4 +97,20 @@ describe('verifyKeyset()', () => {
 test('createKeyset() rejects a name that verifyKeyset() would reject', async () => {
   const call = () => createKeyset({ sig, enc, seq: 1, iat, name: 'é'.repeat(65) });
   await expect(captureProblem(call)).resolves.toMatchObject({ code: 'bad_encoding' });
+});
+
+describe('readStoredKeyset()', () => {
+  test('returns the same keyset as verifyKeyset', () => {
+    const [stored, verified] = [readStoredKeyset(jws, getVerifyingKey(sig)), verifyKeyset(jws)].map((keyset) => ({
+      ...keyset,
+      sig: keyset.sig.jwk,
+      enc: keyset.enc.jwk,
+    }));
+    expect(stored).toEqual(verified);
+  });
+
+  test('rejects the keyset of a different signing key', () => {
+    const refused = expect.objectContaining({ code: 'bad_key', reason: 'keyset_of_other_key' });
+    expect(() => readStoredKeyset(jws, getVerifyingKey(generateSigningKey()))).toThrow(refused);
+  });
 });

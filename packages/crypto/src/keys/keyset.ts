@@ -3,9 +3,26 @@
  * encryption key (docs/protocol.md#3-identity).
  * @module
  */
-import { canonicalize, keysetClaims, limits, parseJws, readClaims, typ, type JcsObject } from '@letterlock/protocol';
+import {
+  canonicalize,
+  keysetClaims,
+  limits,
+  parseJws,
+  ProblemError,
+  readClaims,
+  typ,
+  type JcsObject,
+  type PublicJwk,
+} from '@letterlock/protocol';
 import { createInvalidSignatureError, signJws, verifyJws } from '../jose/jws.ts';
-import { importSealingKey, importVerifyingKey, type SealingKey, type SigningKey, type VerifyingKey } from './keys.ts';
+import {
+  importSealingKey,
+  importVerifyingKey,
+  thumbprint,
+  type SealingKey,
+  type SigningKey,
+  type VerifyingKey,
+} from './keys.ts';
 
 /**
  * A verified keyset: an identity's public signing key (`sig`) and encryption key (`enc`). `id` is the thumbprint of
@@ -58,6 +75,23 @@ export function verifyKeyset(jws: string): Keyset {
   const sig = importVerifyingKey(claims.sig);
   const enc = importSealingKey(claims.enc);
   if (!verifyJws(parsed, sig)) throw createInvalidSignatureError();
+  return buildKeyset(jws, claims, sig, enc);
+}
+
+/**
+ * Parses a keyset that `verifyKeyset` accepted before it was stored, without verifying its signature again. Use it only
+ * for a keyset from the encrypted store, which detects any change to a record.
+ * @param sig - The keyset's signing key, which the caller has already imported.
+ * @throws 'bad_encoding' or 'bad_key' as `verifyKeyset` does, and 'bad_key' if the keyset has a different signing key.
+ */
+export function readStoredKeyset(jws: string, sig: VerifyingKey): Keyset {
+  const claims = readClaims(keysetClaims, parseJws(jws, typ.keyset, limits.keysetBytes).payload);
+  if (thumbprint(claims.sig as unknown as PublicJwk) !== sig.thumbprint)
+    throw new ProblemError('bad_key', { reason: 'keyset_of_other_key' });
+  return buildKeyset(jws, claims, sig, importSealingKey(claims.enc));
+}
+
+function buildKeyset(jws: string, claims: ReturnType<typeof keysetClaims>, sig: VerifyingKey, enc: SealingKey): Keyset {
   return {
     id: sig.thumbprint,
     sig,
