@@ -7,6 +7,7 @@
 import {
   isCommittedTo,
   decryptJwe,
+  decryptStoredJwe,
   readHeader,
   encryptDeliverySlot,
   encryptJwe,
@@ -179,12 +180,21 @@ export async function findOpenableSlot(
  * @throws 'internal' if the slot cannot be decrypted, or if the file key does not match the commitment (a value derived
  * from the file key) in the envelope's header.
  */
-export async function openBindingSlot({ slot, key, envelopeHash, header }: OpenableSlot): Promise<SecretBytes> {
-  const { header: opened, plaintext: fileKey } = await decryptJwe(slot, { typ: typ.slot, key }).catch(
-    (cause: unknown) => {
-      throw new ProblemError('internal', { reason: 'slot_open', cause });
-    },
-  );
+export function openBindingSlot(openable: OpenableSlot): Promise<SecretBytes> {
+  return openSlotWith(decryptJwe, openable);
+}
+
+async function openSlotWith(
+  decrypt: typeof decryptJwe | typeof decryptStoredJwe,
+  { slot, key, envelopeHash, header }: OpenableSlot,
+): Promise<SecretBytes> {
+  let decrypted: ReturnType<typeof decryptStoredJwe>;
+  try {
+    decrypted = await decrypt(slot, { typ: typ.slot, key });
+  } catch (cause) {
+    throw new ProblemError('internal', { reason: 'slot_open', cause });
+  }
+  const { header: opened, plaintext: fileKey } = decrypted;
   const isValid = opened.eh === envelopeHash && fileKey.lengthBytes === fileKeyBytes && isCommittedTo(fileKey, header);
   if (isValid) return fileKey;
   fileKey[Symbol.dispose]();
@@ -209,7 +219,7 @@ export async function encryptBindingSlot(
   if (options.bindings === undefined) throw new ProblemError('not_found', { reason: 'not_a_recipient' });
   const openable = await findOpenableSlot(stored, options.receivesAs, options.bindings, options.keyNumber);
   if (openable.envelopeHash !== options.envelopeHash) throw createIntegrityError();
-  using fileKey = await openBindingSlot(openable);
+  using fileKey = await openSlotWith(decryptStoredJwe, openable);
   return await encryptDeliverySlot({
     to: options.to,
     eh: options.envelopeHash,

@@ -7,7 +7,7 @@ import { describe, expect, test } from '@jest/globals';
 import { CompactEncrypt } from 'jose';
 import { encodeBase64url, parseJwe, typ, type JweTyp } from '@letterlock/protocol';
 import { generateOpeningKey, getSealingKey, type OpeningKey, type OpeningKeyKind } from '../keys/keys.ts';
-import { decryptJwe, encryptJwe, encryptJweSync } from './slot.ts';
+import { decryptJwe, decryptStoredJwe, encryptJwe, encryptJweSync } from './slot.ts';
 import {
   decodeCompactHeader,
   withFlippedBit,
@@ -289,4 +289,31 @@ test('a truncated tag is rejected by both parseJwe() and decryptJwe()', async ()
 
 test('getSealingKey() returns only the public key', () => {
   expect(getSealingKey(key).keyObject.equals(createPublicKey(key.keyObject))).toBe(true);
+});
+
+describe('decryptStoredJwe()', () => {
+  const openStored = (compact: string, opening = key) => decryptStoredJwe(compact, { typ: typ.slot, key: opening });
+
+  test.each(['P-256', 'P-384'] as const)('returns the same header and plaintext as jose for a %s key', async (kind) => {
+    const compact = sealTo(receivers[kind]);
+    const [ours, reference] = [openStored(compact, receivers[kind]), await open(compact, receivers[kind])];
+    expect(ours.header).toEqual(reference.header);
+    expect(Uint8Array.from(ours.plaintext.expose())).toEqual(plaintext);
+  });
+
+  test.each([
+    ...[0, 1, 2, 3, 4].map((part) => ({
+      name: `a flipped bit in part ${part}`,
+      compact: withFlippedBit(slot, part, 77),
+    })),
+    { name: 'a changed envelope hash', compact: withHeader(slot, { eh: `A${eh.slice(1)}` }) },
+    { name: 'another type', compact: withHeader(slot, { typ: typ.keyset }) },
+    { name: 'an empty encrypted key', compact: withPart(slot, 1, '') },
+    { name: 'no ephemeral key', compact: withHeader(slot, { epk: undefined }) },
+    { name: 'an ephemeral key on another curve', compact: withHeader(slot, { epk: receivers['P-384'].jwk }) },
+    { name: 'another recipient', compact: sealTo(generateOpeningKey()) },
+  ])('rejects a JWE with $name, as jose does', async ({ compact }) => {
+    expect(await captureProblem(() => openStored(compact))).toMatchObject(refused);
+    expect(await captureProblem(() => open(compact))).toMatchObject(refused);
+  });
 });

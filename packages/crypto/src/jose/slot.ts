@@ -1,11 +1,11 @@
 /**
  * Encrypts and decrypts a compact JWE for a single recipient, as used for the keys of secrets and for admins' shares.
  * Encryption uses node:crypto and decryption uses the jose library, so each implementation checks the other. The
- * exception is a private key on a hardware device, for which this module decrypts the JWE itself. The header's `typ` is
- * always checked before a key is used.
+ * exceptions are a private key on a hardware device and `decryptStoredJwe`, for which this module decrypts the JWE
+ * itself. The header's `typ` is always checked before a key is used.
  * @module
  */
-import { randomBytes } from 'node:crypto';
+import { diffieHellman, randomBytes } from 'node:crypto';
 import { compactDecrypt } from 'jose';
 import {
   encodeBase64url,
@@ -109,6 +109,23 @@ export async function decryptJwe(
 }
 
 /**
+ * Decrypts a JWE from the service's own store with a P-256 or P-384 key in memory. It avoids jose, whose calls to Web
+ * Crypto each pass through the thread pool. Use `decryptJwe` for a JWE that comes from a client.
+ * @throws 'bad_envelope', whatever the cause.
+ */
+export function decryptStoredJwe(
+  compact: string,
+  options: Parameters<typeof decryptJwe>[1],
+): { readonly header: JweHeader; readonly plaintext: SecretBytes } {
+  const inMemory: OpeningDevice = {
+    agree: (publicKey) =>
+      withSlotErrors(() => SecretBytes.take(diffieHellman({ privateKey: options.key.keyObject, publicKey }))),
+    decrypt: () => undefined,
+  };
+  return openJweOnDevice(inMemory, compact, options);
+}
+
+/**
  * Decrypts a JWE with a private key on a hardware device. The device's own errors are passed on unchanged, because they
  * do not mean that the JWE is invalid.
  * @source RFC 7516 §5.2
@@ -118,10 +135,7 @@ function openJweOnDevice(
   compact: string,
   options: Parameters<typeof decryptJwe>[1],
 ): { readonly header: JweHeader; readonly plaintext: SecretBytes } {
-  const checked = withSlotErrors(() => {
-    const parsed = checkJweForKey(compact, options);
-    return { ...parsed, epk: parsed.header.epk === undefined ? undefined : importSealingKey(parsed.header.epk) };
-  });
+  const checked = withSlotErrors(() => checkJweForKey(compact, options));
   using contentKey = recoverContentKey(options.key, device, checked.encryptedKey, checked.epk);
   return withSlotErrors(() => {
     if (contentKey?.lengthBytes !== contentKeyBytes) throw new TypeError('The content key could not be decrypted');
@@ -151,14 +165,15 @@ export function createSlotDecryptionError(cause?: unknown): ProblemError {
 function checkJweForKey(
   compact: string,
   options: { readonly typ: JweTyp; readonly key: OpeningKey; readonly kid?: string },
-): ParsedJwe {
+): ParsedJwe & { readonly epk: SealingKey | undefined } {
   const parsed = parseJwe(compact, options.typ, slotCharacters);
-  const { alg, enc, kid, epk } = parsed.header;
+  const { alg, enc, kid } = parsed.header;
   if (kid !== (options.kid ?? options.key.thumbprint)) throw new TypeError('The JWE is for another key');
   if (alg !== options.key.algorithm || enc !== 'A256GCM')
     throw new TypeError('The JWE has an algorithm that is not allowed');
-  if (epk !== undefined && importSealingKey(epk).kind !== options.key.kind) {
+  const epk = parsed.header.epk === undefined ? undefined : importSealingKey(parsed.header.epk);
+  if (epk !== undefined && epk.kind !== options.key.kind) {
     throw new TypeError('The ephemeral key of the JWE is on a different curve from the recipient key');
   }
-  return parsed;
+  return { ...parsed, epk };
 }
