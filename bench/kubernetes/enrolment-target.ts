@@ -51,6 +51,8 @@ export async function startEnrolmentTarget(baseline: string | undefined): Promis
     binding: { namespace, name: binding, writer: writer.id },
   };
   const server = fork(join(import.meta.dirname, 'enrolment-server.ts'), [JSON.stringify(settings)], {
+    // The server's launcher sets the same size for the young generation of the heap.
+    execArgv: [...process.execArgv, '--max-semi-space-size=16'],
     stdio: ['ignore', 'ignore', 'inherit', 'ipc'],
   });
   const exited = once(server, 'exit');
