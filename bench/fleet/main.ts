@@ -2,18 +2,19 @@
 import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { describeMachine } from '../kubernetes/figures.ts';
+import { controller } from './controller.ts';
 import { idle } from './idle.ts';
 import { limit } from './limit.ts';
 import { renewal } from './renewal.ts';
 import { scale } from './scale.ts';
 import type { Scenario } from './scenario.ts';
 
-const scenarios: Readonly<Record<string, Scenario>> = { scale, idle, limit, renewal };
+const scenarios: Readonly<Record<string, Scenario>> = { scale, idle, limit, renewal, controller };
 const usage = `Usage: make bench-fleet ARGUMENTS='[SCENARIO...] [OPTION...]'
 
 Scenarios (default: scale):
 ${Object.entries(scenarios)
-  .map(([name, { description }]) => `  ${name.padEnd(9)}${description}`)
+  .map(([name, { description }]) => `  ${name.padEnd(12)}${description}`)
   .join('\n')}
 
 Options:
