@@ -224,9 +224,9 @@ describe("without a resync, a binding's status", () => {
     const before = getField(await readStatus(), 'publicKey', 'x');
     await act(other);
     await pass(1);
-    const { jwk } = (await other.keys.findCurrentKey('shop', 'orders-db'))!;
-    expect(jwk.x).not.toBe(before);
-    expect(await readStatus()).toMatchObject({ publicKey: { x: jwk.x } });
+    const x = getField(await other.keys.findCurrentKey('shop', 'orders-db'), 'jwk', 'x');
+    expect(x).not.toBe(before);
+    expect(await readStatus()).toMatchObject({ publicKey: { x } });
   });
 
   test('is reconciled when its retention record is deleted', async () => {
@@ -313,7 +313,7 @@ describe("without a resync, a binding's status", () => {
     const { other, pass, addPod, readReason } = await start();
     await other.writeDirectly();
     const startedAt = new Date(other.clock.nowSeconds() * 1000).toISOString();
-    await addPod(buildLivePod({ agent: { started: false, state: { running: { startedAt } } } }));
+    await addPod(buildLivePod({ agent: { state: { running: { startedAt } } } }));
     await pass(52);
     expect(await readReason('Delivered')).toBe('AwaitingAgent');
     other.clock.advance(250);
