@@ -9,7 +9,7 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 import { createServer } from 'node:https';
 import type { AddressInfo } from 'node:net';
 import { text } from 'node:stream/consumers';
-import { decideInjection, inject, type InjectionSettings } from '@letterlock/core';
+import { decideInjection, inject, readBinding, type InjectionSettings } from '@letterlock/core';
 import { createCertificate, FakeApi } from '@letterlock/server/testing';
 import { serveParent } from './child.ts';
 import { locateBinding, trustDomain } from './layout.ts';
@@ -34,6 +34,8 @@ const tokenKey = generateKeyPairSync('ec', { namedCurve: 'P-256' });
 const audience = `letterlock-enrol:${trustDomain}`;
 /** The TokenReview status of each issued token. */
 const reviews = new Map<string, object>();
+/** For each pod that is not ready yet, the function that reports it as ready. */
+const starting = new Map<number, () => Promise<unknown>>();
 /** The number of requests over HTTPS, by verb and resource. */
 const counts = new Map<string, number>();
 
@@ -73,6 +75,13 @@ const functions = {
     readonly settings: InjectionSettings;
   }): Promise<readonly CreatedPod[]> {
     return Promise.all(options.pods.map((pod) => createPod(pod, options.settings)));
+  },
+  /** Reports that the pods' agents have passed their startup probes, as the kubelet would. */
+  async markReady(numbers: readonly number[]): Promise<void> {
+    for (const number of numbers) {
+      await starting.get(number)!();
+      starting.delete(number);
+    }
   },
   /** Returns the number of requests since the last call, by verb and resource. */
   takeCounts(): ReadonlyMap<string, number> {
@@ -150,24 +159,34 @@ async function createPod(
     metadata: { namespace, name, annotations: { 'letterlock.dev/inject': 'true' } },
     spec: { serviceAccountName: serviceAccount, nodeName: 'node-1', containers: [{ name: 'app', image: 'app:1' }] },
   };
+  const bindingPath = `/apis/letterlock.dev/v1alpha1/namespaces/${namespace}/secretbindings/${serviceAccount}`;
+  const selecting = readBinding(await api.send({ method: 'GET', path: bindingPath }));
+  if ('fault' in selecting) throw new Error(`Cannot create a pod: its binding is invalid (${selecting.fault})`);
   const decision = decideInjection(
     { uid: name, kind: '/v1/Pod', subResource: '', operation: 'CREATE', namespace, isDryRun: false, object },
-    { settings, isNamespaceAsking: false, isInitialised: true, bindingsFor: () => [] },
+    { settings, isNamespaceAsking: false, isInitialised: true, bindingsFor: () => [selecting] },
   );
   if (decision.do !== 'inject') throw new Error(`Cannot create a pod: the agent was not injected (${decision.reason})`);
   const pod = inject(decision, settings);
   const agent = pod.spec.initContainers![0]!;
-  const running = { restartCount: 0, ready: true, state: { running: { startedAt: new Date().toISOString() } } };
-  const status = {
-    phase: 'Running',
-    podIP: '127.0.0.1',
-    podIPs: [{ ip: '127.0.0.1' }],
-    initContainerStatuses: [
-      { name: agent.name, containerID: `containerd://${number}`, imageID: settings.image, ...running },
-    ],
-  };
   const path = `/api/v1/namespaces/${namespace}/pods`;
-  const { uid } = ((await api.send({ method: 'POST', path, body: { ...pod, status } })) as Named).metadata;
+  const created = (await api.send({ method: 'POST', path, body: pod })) as Named;
+  const { uid } = created.metadata;
+  const now = new Date().toISOString();
+  const running = { restartCount: 0, state: { running: { startedAt: now } } };
+  const agentStatus = { name: agent.name, containerID: `containerd://${number}`, imageID: settings.image, ...running };
+  const report = (started: boolean): Promise<unknown> => {
+    const status = {
+      phase: started ? 'Running' : 'Pending',
+      podIP: '127.0.0.1',
+      podIPs: [{ ip: '127.0.0.1' }],
+      initContainerStatuses: [{ ...agentStatus, started, ready: started }],
+    };
+    const body = { ...pod, metadata: { ...pod.metadata, creationTimestamp: now }, status };
+    return api.send({ method: 'PUT', path: `${path}/${name}`, body });
+  };
+  await report(false);
+  starting.set(number, () => report(true));
   const fields: Readonly<Record<string, string>> = {
     'metadata.namespace': namespace,
     'metadata.name': name,

@@ -118,7 +118,7 @@ export class Fleet implements AsyncDisposable {
         const wanted = numbers.map((number) => ({ number, binding: chooseBinding(number, this.#options.bindings) }));
         const pods = await this.api.call('createPods', { pods: wanted, settings: this.#settings });
         const started = worker.call('start', { pods, folder: this.#folder, waits });
-        await Promise.race([started, aborted]);
+        await Promise.race([waits ? started.then(() => this.api.call('markReady', numbers)) : started, aborted]);
       }
     };
     await Promise.all(this.#workers.map(feed));

@@ -9,7 +9,7 @@ const maxRefusalMilliseconds = 2000;
 
 async function run({ agents = defaultAgents, profile, claim }: ScenarioOptions): Promise<void> {
   const max = Math.ceil(agents / 2);
-  const flags = { 'kubernetes-max-agents': String(max) };
+  const flags = { 'max-agents': String(max) };
   await using fleet = await Fleet.start({ replicas: 2, bindings: Math.ceil(agents / 10), flags, profile });
   const spare = fleet.replicas.slice(1);
   await fleet.kill(spare);
