@@ -1,7 +1,8 @@
 package main
 
-// Drives OpenBao's response wrapping through wrap and unwrap. OpenBao runs in production mode with TLS 1.3 and an audit
-// file. It stores its data in memory, or in single-node Raft on disk with the default fsync behaviour.
+// Drives OpenBao's response wrapping through wrap and unwrap, or its KV engine (version 2) through reads. OpenBao runs
+// in production mode with TLS 1.3 and an audit file. It stores its data in memory, or in single-node Raft on disk with
+// the default fsync behaviour.
 
 import (
 	"encoding/json"
@@ -24,9 +25,12 @@ type openbaoPeer struct {
 	token string
 	size  int
 	audit string
+	mode  string
+	// The value of the stored secret, in the mode "read".
+	content string
 }
 
-func startOpenBao(program, storage string, size int) (*openbaoPeer, error) {
+func startOpenBao(program, storage string, size int, mode string) (*openbaoPeer, error) {
 	folder, err := os.MkdirTemp(*work, "openbao-")
 	if err != nil {
 		return nil, err
@@ -48,7 +52,7 @@ func startOpenBao(program, storage string, size int) (*openbaoPeer, error) {
 		stanza = fmt.Sprintf("storage \"raft\" {\n  path = %q\n  node_id = \"one\"\n}", data)
 	}
 	address, cluster := freeAddress(), freeAddress()
-	p := &openbaoPeer{size: size, audit: filepath.Join(folder, "audit.log")}
+	p := &openbaoPeer{size: size, mode: mode, audit: filepath.Join(folder, "audit.log")}
 	configuration := fmt.Sprintf(`ui = false
 log_level = "error"
 disable_mlock = true
@@ -106,19 +110,45 @@ func (p *openbaoPeer) initialise() error {
 			ClientToken string `json:"client_token"`
 		} `json:"auth"`
 	}
-	// Use the kind of token that an application would have: a service token with the default policy.
-	for attempt := 0; ; attempt++ {
-		err := call(c, "POST", "/v1/auth/token/create", created.RootToken, `{"policies":["default"],"no_parent":true,"ttl":"1h"}`, &token)
-		if err == nil {
+	// Use the kind of token that an application would have: a service token with only the policies that it needs.
+	policies := `["default"]`
+	if p.mode == readMode {
+		policies = `["default","reader"]`
+	}
+	if err := retry(func() error {
+		return call(c, "POST", "/v1/auth/token/create", created.RootToken, `{"policies":`+policies+`,"no_parent":true,"ttl":"1h"}`, &token)
+	}); err != nil {
+		return err
+	}
+	p.token = token.Auth.ClientToken
+	if p.mode == readMode {
+		return p.storeSecret(c, created.RootToken)
+	}
+	return nil
+}
+
+// storeSecret mounts the KV engine, allows the policy "reader" to read from it, and writes the secret.
+func (p *openbaoPeer) storeSecret(c *connection, rootToken string) error {
+	if err := errors.Join(
+		call(c, "POST", "/v1/sys/mounts/secret", rootToken, `{"type":"kv","options":{"version":"2"}}`, nil),
+		call(c, "PUT", "/v1/sys/policies/acl/reader", rootToken, `{"policy":"path \"secret/data/bench/*\" { capabilities = [\"read\"] }"}`, nil)); err != nil {
+		return err
+	}
+	p.content = randomText(p.size)
+	return retry(func() error {
+		return call(c, "POST", "/v1/secret/data/"+secretPath, rootToken, fmt.Sprintf(`{"data":{"content":%q}}`, p.content), nil)
+	})
+}
+
+// retry repeats a request for up to five seconds, because a new Raft node and a new mount refuse requests at first.
+func retry(send func() error) (err error) {
+	for range 50 {
+		if err = send(); err == nil {
 			break
-		}
-		if attempt == 50 {
-			return err
 		}
 		time.Sleep(100 * time.Millisecond)
 	}
-	p.token = token.Auth.ClientToken
-	return nil
+	return err
 }
 
 func call(c *connection, method, path, token, body string, into any) error {
@@ -130,7 +160,7 @@ func call(c *connection, method, path, token, body string, into any) error {
 	if err != nil {
 		return err
 	}
-	if got.status != 200 {
+	if got.status != 200 && got.status != 204 {
 		return fmt.Errorf("%s %s: %d %s", method, path, got.status, got.body)
 	}
 	if into == nil {
@@ -142,7 +172,12 @@ func call(c *connection, method, path, token, body string, into any) error {
 func (p *openbaoPeer) processes() (own, store []*server) { return []*server{p.server}, nil }
 func (p *openbaoPeer) calls() (storeCalls, error)        { return storeCalls{}, nil }
 
-func (p *openbaoPeer) steps() []string { return []string{"wrap", "unwrap"} }
+func (p *openbaoPeer) steps() []string {
+	if p.mode == readMode {
+		return []string{"read"}
+	}
+	return []string{"wrap", "unwrap"}
+}
 
 type openbaoWorker struct {
 	peer       *openbaoPeer
@@ -160,7 +195,7 @@ func (p *openbaoPeer) worker() (worker, error) {
 
 func (w *openbaoWorker) close()            { w.connection.tls.Close() }
 func (w *openbaoWorker) prepare(int) error { return nil }
-func (w *openbaoWorker) prepared() int     { return 1 << 30 }
+func (w *openbaoWorker) prepared() int     { return unlimited }
 
 func (w *openbaoWorker) wrapToken() (string, error) {
 	got, err := w.connection.send("POST", "/v1/sys/wrapping/wrap", []byte(w.body), "X-Vault-Token: "+w.peer.token, "X-Vault-Wrap-TTL: 300s")
@@ -179,8 +214,20 @@ func (w *openbaoWorker) wrapToken() (string, error) {
 	return wrapped.Info.Token, err
 }
 
+func (w *openbaoWorker) readSecret() error {
+	got, err := w.connection.send("GET", "/v1/secret/data/"+secretPath, nil, "X-Vault-Token: "+w.peer.token)
+	if err == nil && (got.status != 200 || len(got.body) < w.peer.size) {
+		err = fmt.Errorf("read: %d %s", got.status, got.body)
+	}
+	return err
+}
+
 func (w *openbaoWorker) cycle() ([]time.Duration, error) {
 	start := time.Now()
+	if w.peer.mode == readMode {
+		err := w.readSecret()
+		return []time.Duration{time.Since(start)}, err
+	}
 	token, err := w.wrapToken()
 	if err != nil {
 		return nil, err

@@ -16,6 +16,7 @@ import (
 	"encoding/binary"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"slices"
 )
 
@@ -33,6 +34,9 @@ func randomBytes(n int) []byte {
 	must(rand.Read(b))
 	return b
 }
+
+// randomText returns n random characters that need no escaping in JSON.
+func randomText(n int) string { return b64.EncodeToString(randomBytes(n))[:n] }
 
 func hash43[T string | []byte](data T) string {
 	sum := sha256.Sum256([]byte(data))
@@ -148,11 +152,24 @@ func encryptSlot(fileKey []byte, to *ecdh.PublicKey, eh string) string {
 
 // encryptEnvelope builds a one-time envelope, and returns its id and the body for POST /v1/wraps.
 func encryptEnvelope(writer, reader *identity, path string, content []byte, now int64) (string, []byte) {
+	return encrypt(writer, reader, path, content, now, map[string]any{"exp": now + 86_400, "kind": "once", "win": 60})
+}
+
+// encryptFirstVersion returns the body for POST /v1/secrets/write that creates a versioned secret.
+func encryptFirstVersion(writer, reader *identity, path string, content []byte, now int64) []byte {
+	_, body := encrypt(writer, reader, path, content, now, map[string]any{"kind": "kv"})
+	return body
+}
+
+// encrypt builds an envelope whose header has the members that all kinds share, and those in ofKind.
+func encrypt(writer, reader *identity, path string, content []byte, now int64, ofKind map[string]any) (string, []byte) {
 	fileKey, id := randomBytes(32), randomBytes(16)
-	header := jcs(map[string]any{
-		"enc": "inline", "exp": now + 86_400, "iat": now, "id": b64.EncodeToString(id), "kc": b64.EncodeToString(derive(fileKey, id, "commit")),
-		"kind": "once", "mode": "e2e", "path": path, "rcp": []string{"k:" + reader.id}, "v": 1, "ver": 1, "win": 60, "wrt": writer.id,
-	})
+	members := map[string]any{
+		"enc": "inline", "iat": now, "id": b64.EncodeToString(id), "kc": b64.EncodeToString(derive(fileKey, id, "commit")),
+		"mode": "e2e", "path": path, "rcp": []string{"k:" + reader.id}, "v": 1, "ver": 1, "wrt": writer.id,
+	}
+	maps.Copy(members, ofKind)
+	header := jcs(members)
 	sum := sha256.Sum256(header)
 	eh := b64.EncodeToString(sum[:])
 	content = append([]byte("{}\n"), content...)

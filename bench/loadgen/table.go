@@ -39,7 +39,7 @@ func printTables(rows []result) {
 	fmt.Println("|---|---|---|---|---|---|---|---|---|---|---|---|")
 	for _, r := range rows {
 		parts := []string{}
-		for _, step := range []string{"wrap", "open", "ack", "unwrap"} {
+		for _, step := range []string{"wrap", "open", "ack", "unwrap", "read"} {
 			if q, found := r.Milliseconds[step]; found {
 				parts = append(parts, fmt.Sprintf("%s %.1f/%.1f/%.1f", step, q.P50, q.P95, q.P99))
 			}
@@ -79,11 +79,11 @@ func (r result) label() string {
 	return name
 }
 
-// medians summarises all runs that have the same label and load.
-type medians struct{ speed, cpu, wrap, cycle, peak float64 }
+// medians summarises all runs that have the same label and load. first is the latency of the wrap or the read.
+type medians struct{ speed, cpu, first, cycle, peak float64 }
 
 func computeMedians(rows []result, belongs func(result) bool) (m medians, found bool) {
-	var speed, cpu, wrap, cycle, peak []float64
+	var speed, cpu, first, cycle, peak []float64
 	for _, r := range rows {
 		if !belongs(r) {
 			continue
@@ -92,13 +92,17 @@ func computeMedians(rows []result, belongs func(result) bool) (m medians, found 
 		for _, q := range r.Milliseconds {
 			total += q.P50
 		}
-		speed, cpu, wrap = append(speed, r.CyclesPerSec), append(cpu, r.CPUPer1000), append(wrap, r.Milliseconds["wrap"].P50)
+		step := "wrap"
+		if r.Mode == readMode {
+			step = "read"
+		}
+		speed, cpu, first = append(speed, r.CyclesPerSec), append(cpu, r.CPUPer1000), append(first, r.Milliseconds[step].P50)
 		cycle, peak = append(cycle, total), append(peak, r.PeakMiB)
 	}
 	if len(speed) == 0 {
 		return medians{}, false
 	}
-	return medians{median(speed), median(cpu), median(wrap), median(cycle), median(peak)}, true
+	return medians{median(speed), median(cpu), median(first), median(cycle), median(peak)}, true
 }
 
 // hasSameLoad reports whether two runs had the same mode, size and concurrency.
@@ -123,7 +127,7 @@ func printPeerRatios(rows []result) {
 	if len(others) == 0 {
 		return
 	}
-	fmt.Println("\n| compared with | bytes | concurrency | Letterlock cycles/s | OpenBao cycles/s | ratio | Letterlock CPU | OpenBao CPU | ratio | Letterlock wrap p50, ms | OpenBao wrap p50, ms | goals |")
+	fmt.Println("\n| compared with | mode | bytes | concurrency | Letterlock cycles/s | OpenBao cycles/s | ratio | Letterlock CPU | OpenBao CPU | ratio | Letterlock wrap or read p50, ms | OpenBao wrap or read p50, ms |")
 	fmt.Println("|---|---|---|---|---|---|---|---|---|---|---|---|")
 	for _, other := range others {
 		theirs, _ := computeMedians(rows, func(r result) bool { return r.label() == other.label() && r.hasSameLoad(other) })
@@ -132,9 +136,8 @@ func printPeerRatios(rows []result) {
 			return r.Peer == letterlockName && r.Store == ourStore && r.Replicas == 1 && r.Stored == 0 && r.hasSameLoad(other)
 		})
 		if found {
-			fmt.Printf("| %s | %d | %d | %.0f | %.0f | %.2f | %.2f | %.2f | %.2f | %.1f | %.1f | %s |\n", other.label(), other.SizeBytes, other.Concurrency,
-				ours.speed, theirs.speed, ours.speed/theirs.speed, ours.cpu, theirs.cpu, ours.cpu/theirs.cpu, ours.wrap, theirs.wrap,
-				formatVerdict(load{ourStore, other.SizeBytes, other.Concurrency}, ours, theirs))
+			fmt.Printf("| %s | %s | %d | %d | %.0f | %.0f | %.2f | %.2f | %.2f | %.2f | %.1f | %.1f |\n", other.label(), other.Mode, other.SizeBytes, other.Concurrency,
+				ours.speed, theirs.speed, ours.speed/theirs.speed, ours.cpu, theirs.cpu, ours.cpu/theirs.cpu, ours.first, theirs.first)
 		}
 	}
 }
