@@ -16,7 +16,7 @@ PROGRAM := .cache/program/current/lib/letterlock.js
 $(PROGRAM): $(shell find packages/*/src) $(wildcard packages/*/package.json) package-lock.json | setup
 	@node --disable-warning=ExperimentalWarning tools/program/main.ts
 
-program: $(PROGRAM) ## Bundle the letterlock command, so that it starts in half the time
+program: $(PROGRAM) ## Bundle the letterlock command and create its startup snapshot, so that it starts quickly
 
 build: setup ## Compile packages/*/src to packages/*/dist
 	@tsc -b
@@ -49,7 +49,7 @@ bench-kubernetes: setup ## Benchmark admission, enrolment and pod startup (needs
 bench-fleet: setup ## Run thousands of agents against real replicas on loopback (needs Linux, Go; ARGUMENTS=--help)
 	@bench/fleet.sh $(ARGUMENTS)
 
-bench-peers: program ## Compare one-time secrets with OpenBao's response wrapping (needs Go and pip)
+bench-peers: program ## Compare one-time secrets, reads and the command with OpenBao (needs Go and pip; ARGUMENTS=reads)
 	@bench/peers.sh $(ARGUMENTS)
 
 image: setup ## Build the server and agent images in dist/image (ARGUMENTS=--help)

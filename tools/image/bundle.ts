@@ -11,7 +11,7 @@ import type { ImageProgram } from './image-programs.ts';
 import { nodeBaseConfiguration } from './node-base.ts';
 
 /** Defines `require`, `__filename` and `__dirname`, which CommonJS packages need when bundled into an ES module. */
-const banner = `import { createRequire as __createRequire } from 'node:module';
+export const banner = `import { createRequire as __createRequire } from 'node:module';
 const require = __createRequire(import.meta.url), __filename = import.meta.filename, __dirname = import.meta.dirname;`;
 
 /** The esbuild flags for each module type. */

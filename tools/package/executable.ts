@@ -1,11 +1,12 @@
 /**
- * Builds the single executable, which is a copy of Node with the bundled program embedded in it. It has no V8 code
- * cache, because it may be built for a different architecture from this machine's.
+ * Builds the single executable, which is a copy of Node with the bundled program embedded in it. Node can only
+ * create a startup snapshot for the platform that it runs on, so an executable for another platform has none.
  * @module
  */
 import { spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { bundleScript } from '../snapshot/prepare-snapshot.ts';
 import { addEntryCode } from './entry-code.ts';
 
 export const platforms = ['linux-x64', 'linux-arm64'] as const;
@@ -22,24 +23,41 @@ export function buildExecutable(root: string, program: string, platform: Platfor
   const folders = ['lib', 'proto'].flatMap((folder) =>
     readdirSync(join(program, folder)).map((name) => `${folder}/${name}`),
   );
-  const main = join(import.meta.dirname, 'executable-main.mjs');
+  const options = [...readNodeOptions(root), '--disable-warning=ExperimentalWarning'];
+  const hasSnapshot = platform === `${process.platform}-${process.arch}`;
+  const entry = hasSnapshot
+    ? {
+        main: bundleScript('executable-main', scratch),
+        useSnapshot: true,
+        execArgv: [...options, '--min-semi-space-size=4', '--experimental-vfs'],
+      }
+    : {
+        main: join(import.meta.dirname, 'executable-main.mjs'),
+        mainFormat: 'module',
+        useVfs: true,
+        execArgv: options,
+      };
   const configuration = join(scratch, `${platform}.json`);
   writeFileSync(
     configuration,
     JSON.stringify({
-      main,
-      mainFormat: 'module',
+      ...entry,
       executable: fetchNode(platform, join(scratch, platform)),
       output: file,
       disableExperimentalSEAWarning: true,
-      useVfs: true,
       assets: Object.fromEntries(['package.json', ...folders].map((name) => [name, join(program, name)])),
-      execArgv: [...readNodeOptions(root), '--disable-warning=ExperimentalWarning'],
       // Accept extra Node options only from the command line. Code that the environment injects would see every secret.
       execArgvExtension: 'cli',
     }),
   );
-  const { status, stderr } = spawnSync(process.execPath, ['--build-sea', configuration], { encoding: 'utf8' });
+  // A snapshot's code cache is valid only for the options that produced it. The builder gets no environment, so that
+  // the snapshot cannot contain any of it.
+  const { status, stderr } = spawnSync(process.execPath, [...entry.execArgv, '--build-sea', configuration], {
+    encoding: 'utf8',
+    cwd: '/',
+    env: {},
+    input: hasSnapshot ? readFileSync(join(program, 'snapshot/modules.json')) : '',
+  });
   if (status !== 0) throw new Error(`Cannot build ${file}: ${stderr}`);
   addEntryCode(file);
 }

@@ -9,6 +9,7 @@ beforeEach(() => {
   folder = mkdtempSync(join(tmpdir(), 'letterlock-launcher-'));
   write('modules/letterlock/dist/npm/lib/letterlock.js', '');
   cpSync(join(import.meta.dirname, 'bin'), join(folder, 'modules/letterlock/tools/package/bin'), { recursive: true });
+  cpSync('packages/cli/bin', join(folder, 'modules/letterlock/packages/cli/bin'), { recursive: true });
 });
 afterEach(() => rmSync(folder, { recursive: true, force: true }));
 
@@ -48,7 +49,6 @@ describe("the installed package's launcher", () => {
   });
 
   test('hides the arguments of any command from Node if one names a configuration file', () => {
-    cpSync('packages/cli/bin', join(folder, 'modules/letterlock/packages/cli/bin'), { recursive: true });
     writeNode('own/node', 'v26.1.0');
     expect(start(['status', '--experimental-config-file=a']).stdout).toMatch(
       / \+status \+--experimental-config-file=a\n$/,

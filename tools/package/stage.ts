@@ -8,6 +8,7 @@ import { copyFileSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { dirname, join, relative } from 'node:path';
 import { bundle } from '../image/bundle.ts';
 import { imagePrograms } from '../image/image-programs.ts';
+import { prepareSnapshot } from '../snapshot/prepare-snapshot.ts';
 import { collectLicences } from './licences.ts';
 
 /** The oldest Node that the SDK supports. It is the first release of Node 20 with `crypto.hash`. */
@@ -21,6 +22,7 @@ const oldestNode = '20.12.0';
 export function stage(root: string): string {
   const folder = join(root, 'dist/npm');
   bundle(root, imagePrograms['server']!, folder);
+  prepareSnapshot(folder);
   stageClient(root, join(folder, 'client'));
   writeFileSync(join(folder, 'THIRD-PARTY-LICENCES.txt'), collectLicences(root, join(folder, 'lib')));
   return folder;

@@ -13,9 +13,6 @@ interface ControllerEvent {
   readonly lastTimestamp?: string | null;
 }
 
-/** Matches the webhook's refusal inside the error that a controller received. */
-const refusalPattern = new RegExp(`denied the request: ${RegExp.escape(kubernetesGroup)}: (.+)$`, 's');
-
 /**
  * Builds the error for a pod that was not found. It repeats the webhook's latest refusal of that pod, if there is one.
  * @param name - The name of the pod, or of its Deployment, StatefulSet, DaemonSet, Job or CronJob.
@@ -29,6 +26,9 @@ export async function explainAbsentPod(
   const events = await unlessDenied(
     list<ControllerEvent>(kubectl, ['events', ...where, '--field-selector=reason=FailedCreate']),
   );
+  // Matches the webhook's refusal inside the error that a controller received. This cannot be a constant of the module,
+  // because `RegExp.escape` does not exist while a startup snapshot is created.
+  const refusalPattern = new RegExp(`denied the request: ${RegExp.escape(kubernetesGroup)}: (.+)$`, 's');
   const [latest] = (events ?? [])
     .flatMap(({ involvedObject: { kind = '', name: owner = '' } = {}, message = '', lastTimestamp }) => {
       const refusal = refusalPattern.exec(message)?.[1];
