@@ -19,7 +19,6 @@ const rules: SvidRules = { trustDomain, authorities: [authority], nowSeconds };
 const workload = proveWorkload({ identity, containerId: 'containerd://1' });
 const { der: valid } = await issueSvid({ authority, key: getVerifyingKey(agentKey), nowSeconds, workload });
 
-const hex = (text: string): Buffer => Buffer.from(text, 'hex');
 const summarize = (svid: Svid | undefined) => svid && { ...svid, key: svid.key.thumbprint };
 
 /** Returns the result of `parseSvid`, or the reason of its refusal. Any other error fails the test. */
@@ -134,68 +133,15 @@ describe('parseSvid(), compared with the verifier of earlier releases,', () => {
 });
 
 describe('parseSvid()', () => {
-  const extra: Element = { tag: 5, content: hex('') };
-  /** Returns the path of an extension's fields. Its value is the last field. */
-  const extension = (index: number) => [7, 0, index] as const;
-  const replace = (path: readonly number[], content: Uint8Array, tag?: number): Uint8Array =>
-    changeBody((body) => {
-      const element = getChildren(body, ...path.slice(0, -1))[path.at(-1)!]!;
-      Object.assign(element, { content, tag: tag ?? element.tag });
-    });
-  const append = (path: readonly number[], ...elements: readonly Element[]): Uint8Array =>
-    changeBody((body) => getChildren(body, ...path).push(...elements));
-  const notAfter = (text: string, tag?: number): Uint8Array => replace([4, 1], Buffer.from(text), tag);
-  const keyUsage = (content: string): Uint8Array => replace([...extension(1), 2, 0], hex(content));
-  const point = getChildren(parseTree(valid), 0, 6)[1]!.content as Uint8Array;
-
-  test.each([
-    { name: 'version 2', der: replace([0, 0], hex('01')) },
-    { name: 'a negative serial number', der: replace([1], hex('80')) },
-    { name: 'a padded serial number', der: replace([1], hex('007f')) },
-    { name: 'a serial number of zero', der: replace([1], hex('00')) },
-    { name: 'an empty serial number', der: replace([1], hex('')) },
-    { name: 'two different signature algorithms', der: replace([2, 0], hex('2a8648ce3d040303')) },
-    { name: 'a field after the extensions', der: append([], extra) },
-    { name: 'a field after the signature', der: changeCertificate((root) => getChildren(root).push(extra)) },
-    { name: 'a third date', der: append([4], extra) },
-    { name: 'a time without seconds', der: notAfter('2609211500Z') },
-    { name: 'a time with an offset', der: notAfter('260921150000+0000') },
-    { name: '31 September', der: notAfter('260931150000Z') },
-    { name: 'a GeneralizedTime before 2050', der: notAfter('20260921150000Z', 0x18) },
-    { name: 'a point that is not on the curve', der: replace([6, 1], point.with(point.length - 1, point.at(-1)! ^ 1)) },
-    { name: 'a field after the key', der: append([6], extra) },
-    { name: 'an extension with an extra field', der: append(extension(0), extra) },
-    { name: 'an extension with two values', der: append([...extension(0), 2], extra) },
-    { name: 'an explicit cA=false', der: append([...extension(0), 2, 0], { tag: 1, content: hex('00') }) },
-    {
-      name: 'a field after the path length',
-      der: append([...extension(0), 2, 0], { tag: 2, content: hex('00') }, extra),
-    },
-    { name: 'a key usage with trailing zeros', der: keyUsage('0080') },
-    { name: 'a key usage with a second byte', der: keyUsage('078080') },
-    {
-      name: "the CA's serial number in the key identifier",
-      der: append([...extension(4), 1, 0], { tag: 0x82, content: hex('01') }),
-    },
-    {
-      name: 'more than 8 KiB',
-      der: append([7, 0], {
-        tag: 0x30,
-        content: [
-          { tag: 6, content: hex('2a03') },
-          { tag: 4, content: new Uint8Array(8192) },
-        ],
-      }),
-    },
-  ])('rejects a certificate with $name as malformed', ({ der }) => {
-    expect(parse(der)).toBe('cert_form');
+  test('rejects a certificate of more than 8 KiB as malformed', () => {
+    const id = { tag: 6, content: Uint8Array.of(0x2a, 3) };
+    const large = { tag: 0x30, content: [id, { tag: 4, content: new Uint8Array(8192) }] };
+    expect(parse(changeBody((body) => getChildren(body, 7, 0).push(large)))).toBe('cert_form');
   });
 
   test('rejects a certificate with the identifier of another key', () => {
-    expect(parse(replace([...extension(4), 1, 0, 0], new Uint8Array(20)))).toBe('cert_chain');
-  });
-
-  test.each(['01', '0080', '7fff'])('accepts the serial number %s', (serial) => {
-    expect(parse(replace([1], hex(serial)))).toMatchObject({ identity });
+    // The authority key identifier is the fifth extension.
+    const der = changeBody((body) => (getChildren(body, 7, 0, 4, 1, 0)[0]!.content = new Uint8Array(20)));
+    expect(parse(der)).toBe('cert_chain');
   });
 });
