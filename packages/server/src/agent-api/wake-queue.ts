@@ -10,6 +10,8 @@ export class WakeQueue<T> {
   readonly #queued = new Set<T>();
   /** The running items, each with the way in which it was woken again meanwhile. */
   readonly #running = new Map<T, 'no' | 'queued' | 'now'>();
+  /** The number of running items that came from the queue. Counting the others too would let them starve the queue. */
+  #runningFromQueue = 0;
   #isScheduled = false;
 
   /**
@@ -38,7 +40,7 @@ export class WakeQueue<T> {
   /** Runs an item ahead of the queue and regardless of the limit. Use it for events that concern only this item. */
   wakeNow(item: T): void {
     if (this.#running.has(item)) this.#running.set(item, 'now');
-    else void this.#start(item);
+    else void this.#start(item, false);
   }
 
   /** Cancels an item's future runs. */
@@ -53,16 +55,18 @@ export class WakeQueue<T> {
     setImmediate(() => {
       this.#isScheduled = false;
       for (const item of this.#queued) {
-        if (this.#running.size >= this.#maxRunning) return;
-        void this.#start(item);
+        if (this.#runningFromQueue >= this.#maxRunning) return;
+        void this.#start(item, true);
       }
     });
   }
 
-  async #start(item: T): Promise<void> {
+  async #start(item: T, isFromQueue: boolean): Promise<void> {
     this.#queued.delete(item);
     this.#running.set(item, 'no');
+    if (isFromQueue) this.#runningFromQueue += 1;
     await this.#run(item);
+    if (isFromQueue) this.#runningFromQueue -= 1;
     const again = this.#running.get(item);
     this.#running.delete(item);
     if (again === 'now') this.wakeNow(item);

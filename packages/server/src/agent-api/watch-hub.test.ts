@@ -367,6 +367,19 @@ describe('many watch streams', () => {
     ]);
   });
 
+  test('receive a write while a burst of new streams is being evaluated', async () => {
+    const world = createHub();
+    const [earlier] = await followMany(world, 1);
+    const slowRead = Promise.withResolvers<void>();
+    world.facts.beforeEnrolmentRead = () => slowRead.promise;
+    for (let count = 0; count < 100; count += 1) world.follow(`new-${count}`);
+    world.facts.beforeEnrolmentRead = async () => {};
+    world.write(1);
+    await settle();
+    expect(earlier!.events.at(-1)).toBe('db 1');
+    slowRead.resolve();
+  });
+
   test('all close after a few failed reads when the store is unavailable', async () => {
     const world = createHub();
     const streams = await followMany(world, 300);
