@@ -19,7 +19,7 @@ const hubs: WatchHub[] = [];
 
 /** Creates a service whose pods may each read one secret, and counts its active streams. */
 function createService(maxAgents = 2048) {
-  const facts = { following: 0, isAuthenticated: false };
+  const facts = { following: 0, isAuthenticated: false, closed: [] as string[] };
   const session = {
     secrets: { latest: async () => 1 },
     watchedRecords: new WatchedRecords({ barrier: new FakeBarrier(), changes: new ChangeSubscribers() }),
@@ -50,7 +50,7 @@ function createService(maxAgents = 2048) {
             workload: { ns: 'shop', sa: 'orders', pod: caller.thumbprint },
             notAfter: Infinity,
             wantsPlans: false,
-            isStillEnrolled: async () => true,
+            isStillEnrolled: async () => caller.thumbprint !== 'key of revoked',
             listSecrets: () => [watched],
             emit,
             signal,
@@ -67,7 +67,7 @@ function createService(maxAgents = 2048) {
     remoteAddress: '10.0.0.1',
     markAuthenticated: () => (facts.isAuthenticated = true),
     onClose: () => undefined,
-    closeSoon: () => undefined,
+    closeSoon: () => void facts.closed.push(peer),
   });
   const callers = new Map<string, GrpcCaller>();
   const findCaller = (peer: string) => callers.set(peer, callers.get(peer) ?? createCaller(peer)).get(peer);
@@ -162,6 +162,12 @@ describe('Watch', () => {
     const streams = Array.from({ length: 4 }, () => open(watch));
     const outcomes = streams.map(({ firstEvent, over }) => Promise.race([firstEvent.then(() => 'served'), over]));
     expect(await Promise.all(outcomes)).toEqual(['served', 'served', 14, 14]);
+  });
+
+  test('closes the connection of a revoked pod, which frees its place', async () => {
+    const { facts, watch } = createService();
+    await Promise.all([open(watch).firstEvent, open(watch, 'revoked').over]);
+    expect(facts.closed).toEqual(['revoked']);
   });
 
   test('is refused for a pod that has eight streams, but not for other pods', async () => {

@@ -141,6 +141,8 @@ export function createAgentService({ calls, limit, log }: AgentServiceOptions): 
       const problem = toProblem(error);
       const { code, reason } = problem;
       if (failedProofCodes.has(code)) calls.proofFailed(findCaller(peer));
+      // A revoked key must not keep its place in the limit on agents.
+      if (reason === 'workload_revoked') findCaller(peer)?.closeSoon();
       // Thousands of agents may retry at a full replica. A metric counts those refusals.
       const isRoutine = code === 'bad_nonce' || reason === 'agent_limit';
       const level = code === 'internal' ? 'error' : isRoutine ? 'debug' : 'info';
