@@ -111,9 +111,14 @@ export function wrapKey(wrappingKey: Uint8Array, key: Uint8Array): Buffer {
  */
 export function unwrapKey(wrappingKey: Uint8Array, wrapped: Uint8Array): SecretBytes | undefined {
   const decipher = createDecipheriv('id-aes256-wrap', wrappingKey, keyWrapInitialValue);
+  let key: Buffer | undefined;
   try {
-    return SecretBytes.take(Buffer.concat([decipher.update(wrapped), decipher.final()]));
+    // `update` returns the whole key. Concatenating it with the empty result of `final` would leave a copy in memory.
+    key = decipher.update(wrapped);
+    decipher.final();
+    return SecretBytes.take(key);
   } catch {
+    key?.fill(0);
     return undefined;
   }
 }
