@@ -179,15 +179,17 @@ export function createAgentCalls(
     return { unsealed, exchange: { services: agentServices, received, body, segments: {}, directory } };
   };
 
-  /** The hub of the current session, which is created for the session's first watch stream. */
-  let current: { readonly session: AgentSession; readonly hub: WatchHub } | undefined;
-  closing?.addEventListener('abort', () => current?.hub.close(), { once: true });
+  /**
+   * The hub of each session, which is created for the session's first watch stream. A session holds the instance key,
+   * so nothing that outlives a seal may refer to the session or its hub strongly.
+   */
+  const hubs = new WeakMap<AgentSession, WatchHub>();
   const findHub = (session: AgentSession): WatchHub => {
     const isUnsealed = (): boolean => services.unsealed() === session;
     if (!isUnsealed()) throw new ProblemError('sealed');
-    if (current?.session !== session)
-      current = { session, hub: new WatchHub({ session, isUnsealed, clock, resyncMilliseconds }) };
-    return current.hub;
+    const hub = hubs.get(session) ?? new WatchHub({ session, isUnsealed, clock, resyncMilliseconds, closing });
+    hubs.set(session, hub);
+    return hub;
   };
 
   return {

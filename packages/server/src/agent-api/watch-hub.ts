@@ -38,6 +38,8 @@ export interface WatchHubOptions {
    * of five minutes makes the resync cheaper than the connections' keepalive pings.
    */
   readonly resyncMilliseconds?: number | undefined;
+  /** Closes the hub when the server shuts down. */
+  readonly closing?: AbortSignal | undefined;
 }
 
 export interface WatchStream extends Pick<StreamEventsOptions, 'wantsPlans' | 'emit'> {
@@ -102,6 +104,9 @@ export class WatchHub {
     );
     this.#resources.use(bindings.subscribe((change) => this.#bindingsChanged(change)));
     this.#resources.adopt(setInterval(() => this.#tick(), tickMilliseconds).unref(), clearInterval);
+    const close = (): void => this.close();
+    options.closing?.addEventListener('abort', close);
+    this.#resources.defer(() => options.closing?.removeEventListener('abort', close));
   }
 
   /**

@@ -3,6 +3,12 @@
  * @module
  */
 
+/**
+ * The reason with which every task is aborted. The default reason would capture the caller's stack, and through it the
+ * session that is being sealed. A stopped task would then keep that session's keys in memory.
+ */
+const stopped = new DOMException('The task was stopped', 'AbortError');
+
 export interface RepeatedTask {
   readonly everyMilliseconds: number;
   /**
@@ -49,7 +55,7 @@ export function repeat(task: RepeatedTask): RunningTask {
   };
   schedule(task.everyMilliseconds);
   const stop = async (): Promise<void> => {
-    controller.abort();
+    controller.abort(stopped);
     clearTimeout(timer);
     await running;
   };
