@@ -32,6 +32,11 @@ export interface FleetOptions {
   readonly bindings: number;
   /** More flags of `letterlock server`, without the leading dashes. */
   readonly flags?: Readonly<Record<string, string>>;
+  /**
+   * The memory limit of a replica's container, in MiB. V8 then sizes its heap as it does in such a container, but nothing
+   * enforces the limit. The default is 512, as in the chart.
+   */
+  readonly memoryMebibytes?: number;
   /** A folder that receives the replicas' logs and CPU profiles. By default, there are no profiles. */
   readonly profile?: string | undefined;
 }
@@ -219,7 +224,7 @@ export class Fleet implements AsyncDisposable {
   }
 
   async #createReplicas(): Promise<void> {
-    const { checkout = join(import.meta.dirname, '../..'), replicas, profile } = this.#options;
+    const { checkout = join(import.meta.dirname, '../..'), replicas, memoryMebibytes = 512, profile } = this.#options;
     const etcd = await EtcdServer.start({ isDurable: true });
     this.#resources.defer(() => etcd.close());
     const ports = { direct: await freePort(), grpc: await freePort(), health: await freePort() };
@@ -258,7 +263,10 @@ export class Fleet implements AsyncDisposable {
         peers: addresses.map((each) => `${each}:${ports.grpc}`).join(','),
         ...this.#options.flags,
       };
-      const nodeFlags = profile === undefined ? [] : ['--cpu-prof', `--cpu-prof-dir=${profile}`];
+      const nodeFlags = [
+        `--max-old-space-size=${memoryMebibytes / 2}`,
+        ...(profile === undefined ? [] : ['--cpu-prof', `--cpu-prof-dir=${profile}`]),
+      ];
       const logFile = join(profile ?? this.#folder, `replica-${index}.log`);
       const replica = new Replica({ checkout, address, ports, flags, nodeFlags, logFile });
       this.replicas.push(replica);
