@@ -23,7 +23,9 @@ export class Child<F extends Functions> implements AsyncDisposable {
   #nextId = 0;
 
   constructor(module: URL) {
-    this.#process = fork(module, { serialization: 'advanced' });
+    // Fewer collections, without helper threads, leave more CPU time to the servers.
+    const execArgv = [...process.execArgv, '--single-threaded-gc', '--min-semi-space-size=32'];
+    this.#process = fork(module, { serialization: 'advanced', execArgv });
     this.#process.on('message', ({ id, value, error }: Reply) => {
       const pending = this.#pending.get(id)!;
       this.#pending.delete(id);

@@ -41,9 +41,9 @@ export interface FleetOptions {
   readonly profile?: string | undefined;
 }
 
-const agentProcesses = 4;
+const agentProcesses = 2;
 /** The number of agents that each process starts at a time. */
-const batchSize = 16;
+const batchSize = 50;
 const writeConcurrency = 16;
 const startSeconds = 90;
 
@@ -102,7 +102,7 @@ export class Fleet implements AsyncDisposable {
   }
 
   /**
-   * Creates pods and starts their agents, 64 at a time.
+   * Creates pods and starts their agents, 100 at a time.
    * @param options.waits - Whether each batch waits for its files. If not, all agents start at once. Default: true.
    * @param options.signal - Stops the waiting and the starting of agents.
    */

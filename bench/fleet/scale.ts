@@ -1,5 +1,5 @@
 /**
- * Runs three replicas with a tenth of the agents and then with all of them. Each run starts the agents, leaves them
+ * Runs three replicas with all agents and then with a tenth of them. Each run starts the agents, leaves them
  * idle, writes a secret that every tenth agent reads, kills one replica, and restarts all replicas.
  * @module
  */
@@ -11,6 +11,9 @@ import { formatCounts, isSpread, measureIdlePercent, settle, type Scenario, type
 
 const defaultAgents = 600;
 const agentsPerBinding = 10;
+/** The replicas get the memory limits of the sizing table in docs/how-to/operations.md. */
+const memoryStepMebibytes = 512;
+const agentsPerMemoryStep = 2500;
 const growth = 10;
 /** How much more each agent may cost in the large run than in the small run, to allow for noise. */
 const tolerance = 1.25;
@@ -21,6 +24,7 @@ const maxBusiestShare = 0.25;
 
 interface Figures {
   readonly agents: number;
+  readonly memoryMebibytes: number;
   readonly startSeconds: number;
   readonly startCpuMilliseconds: number;
   readonly startRequests: ReadonlyMap<string, number>;
@@ -40,7 +44,8 @@ async function measure(agents: number, bindings: number, options: ScenarioOption
   const { idleSeconds, profile } = options;
   const report = (step: string): void => console.error(`${new Date().toISOString()} ${agents} agents: ${step}`);
   report('starting the replicas');
-  await using fleet = await Fleet.start({ replicas: 3, bindings, profile });
+  const memoryMebibytes = Math.ceil(agents / agentsPerMemoryStep) * memoryStepMebibytes;
+  await using fleet = await Fleet.start({ replicas: 3, bindings, memoryMebibytes, profile });
   const readMemory = (kind: 'now' | 'peak'): number[] => fleet.replicas.map((replica) => replica.readMemory()[kind]);
   await settle(fleet);
   const emptyMemory = readMemory('now');
@@ -52,15 +57,19 @@ async function measure(agents: number, bindings: number, options: ScenarioOption
   const startRequests = await settle(fleet);
   const startCpuMilliseconds = (1000 * (fleet.readCpuSeconds() - cpuBefore)) / agents;
 
-  report(`idle; warnings so far: ${formatCounts((await fleet.takeEvents()).warnings)}`);
+  report(
+    `idle after ${startCpuMilliseconds.toFixed(1)} CPU ms for each agent; warnings so far: ${formatCounts((await fleet.takeEvents()).warnings)}`,
+  );
   const idlePercent = await measureIdlePercent(fleet, idleSeconds);
   const idleRequests = sum([...(await fleet.api.call('takeCounts')).values()]) / idleSeconds;
   const idleMemory = readMemory('now');
 
-  report('writing the popular secret');
+  report(`writing the popular secret; idle: ${idlePercent.toFixed(1)} % of a core, ${formatEach(idleMemory)} MiB`);
   const fanOut = await measureFanOut(fleet, bindings);
   const wrongFiles = await fleet.countWrongFiles();
-  report('killing one replica');
+  report(
+    `killing one replica; deliveries: ${formatPercentiles(fanOut.deliveries)} ms, other requests: ${formatPercentiles(fanOut.others)} ms`,
+  );
   const kill = await killOne(fleet);
   const peakMemory = readMemory('peak');
   report(`restarting all replicas; warnings after the kill: ${formatCounts(kill.warnings)}`);
@@ -68,7 +77,7 @@ async function measure(agents: number, bindings: number, options: ScenarioOption
   report(`done; warnings after the restart: ${formatCounts(restart.warnings)}`);
   peakMemory.push(...readMemory('peak'));
   const start = { startSeconds, startCpuMilliseconds, startRequests };
-  const memory = { emptyMemory, idleMemory, peakMemory };
+  const memory = { memoryMebibytes, emptyMemory, idleMemory, peakMemory };
   return { agents, ...start, idlePercent, idleRequests, ...memory, fanOut, wrongFiles, kill, restart };
 }
 
@@ -95,6 +104,7 @@ const rows: Readonly<Record<string, (figures: Figures) => string>> = {
   'MiB without agents': ({ emptyMemory }) => formatEach(emptyMemory),
   'MiB with idle agents': ({ idleMemory }) => formatEach(idleMemory),
   'peak MiB of a replica': ({ peakMemory }) => Math.max(...peakMemory).toFixed(0),
+  'memory limit, MiB': ({ memoryMebibytes }) => String(memoryMebibytes),
   'readers of the write': ({ fanOut }) => String(fanOut.readers),
   'ms until a reader has it (p50 / p99)': ({ fanOut }) => formatPercentiles(fanOut.deliveries),
   'ms of other requests (p50 / p99)': ({ fanOut }) => formatPercentiles(fanOut.others),
@@ -110,6 +120,8 @@ const rows: Readonly<Record<string, (figures: Figures) => string>> = {
 function checkClaims(small: Figures, large: Figures, claim: ScenarioOptions['claim']): void {
   for (const [name, cost] of Object.entries(costs))
     claim(`The cost grows no faster than the number of agents: ${name}`, cost(large) <= cost(small) * tolerance);
+  const fits = ({ peakMemory, memoryMebibytes }: Figures): boolean => Math.max(...peakMemory) < memoryMebibytes;
+  claim('Every replica stays below its memory limit', fits(small) && fits(large));
   const { fanOut, wrongFiles, kill, restart } = large;
   claim('Every agent has the latest value of its own secret', small.wrongFiles + wrongFiles === 0);
   claim('Every other request is answered during a write', small.fanOut.failedOthers + fanOut.failedOthers === 0);
@@ -127,8 +139,8 @@ function checkClaims(small: Figures, large: Figures, claim: ScenarioOptions['cla
 async function run(options: ScenarioOptions): Promise<void> {
   const { agents = defaultAgents } = options;
   const bindings = Math.ceil(agents / agentsPerBinding);
-  const small = await measure(Math.ceil(agents / growth), bindings, { ...options, profile: undefined });
   const large = await measure(agents, bindings, options);
+  const small = await measure(Math.ceil(agents / growth), bindings, { ...options, profile: undefined });
   const table = [
     ...Object.entries(costs).map(([name, cost]) => [name, cost(small).toFixed(1), cost(large).toFixed(1)]),
     ...Object.entries(rows).map(([name, format]) => [name, format(small), format(large)]),

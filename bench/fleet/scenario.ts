@@ -39,8 +39,14 @@ export async function settle(fleet: Fleet): Promise<ReadonlyMap<string, number>>
   return total;
 }
 
-/** Measures the CPU use of all replicas together, in percent of one core, while nothing is changed. */
+/**
+ * Measures the CPU use of all replicas together, in percent of one core, while nothing is changed. The counts of API
+ * requests start again with the measurement.
+ */
 export async function measureIdlePercent(fleet: Fleet, seconds: number): Promise<number> {
+  // V8 compacts its heap a few times after a burst of work. That cost belongs to the burst.
+  await pause(seconds * 500);
+  await fleet.api.call('takeCounts');
   const [before, begin] = [fleet.readCpuSeconds(), performance.now()];
   await pause(seconds * 1000);
   return (100 * (fleet.readCpuSeconds() - before)) / ((performance.now() - begin) / 1000);

@@ -8,6 +8,7 @@ import type { Config } from '../config/config.ts';
 import { createConfigError, describeUnreadableFile } from '../config/faults.ts';
 import { listHosts } from '../process/address.ts';
 import { repeat, type RunningTask } from '../process/background.ts';
+import { shrinkBufferPool } from '../process/buffer-pool.ts';
 import type { ApiClient } from '../kube/api-client.ts';
 import { Controller } from '../controllers/controller.ts';
 import { recordEnrolmentAlarm } from '../controllers/pod-lifecycle/enrolment-alarm.ts';
@@ -204,6 +205,7 @@ export function openKubernetes(parts: ServerParts, api: ApiClient | undefined): 
       if (monitor !== undefined) await drainReplica({ monitor, webhook, log });
     },
     start() {
+      shrinkBufferPool();
       const isLeading = (): boolean => lease.isLeading;
       const first = attempt();
       components.defer(() => lease.release());
