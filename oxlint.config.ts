@@ -31,6 +31,7 @@ const coreFolders: Readonly<Record<string, Layer>> = {
   identities: { ...decisionLayer, folders: ['store', 'audit', 'proof'] },
   envelopes: { modules: [protocol, crypto], folders: ['store'], types: ['policy'] },
   wraps: { ...decisionLayer, folders: ['store', 'audit', 'envelopes'] },
+  links: decisionLayer,
   secrets: { ...decisionLayer, folders: ['store', 'audit', 'envelopes'] },
   'secret-envelopes': { ...decisionLayer, folders: ['store', 'audit', 'envelopes', 'secrets', 'policy', 'binding'] },
   seal: decisionLayer,
@@ -77,6 +78,11 @@ const serverComponents: Readonly<Record<string, Layer>> = {
     modules: [...serverBase, crypto, 'node:net', 'node:worker_threads'],
     folders: ['http', 'process'],
     types: ['tls', 'node:http'],
+  },
+  web: {
+    modules: [...serverBase, 'node:http', 'node:https', 'node:net', 'node:tls'],
+    folders: ['http', 'listeners', 'process', 'tls'],
+    types: ['config', 'pino'],
   },
   'agent-api': { modules: [...serverBase, crypto], folders: ['grpc', 'http'], types: ['pino'] },
   kube: { modules: [...serverBase, 'node:https', '@kubernetes/client-node'], types: ['pino'] },
@@ -237,6 +243,8 @@ export default defineConfig({
     restrictLayer('packages/server/src/*.ts', serverAssembly),
     ...restrictFolders('server', serverFolders),
     restrictLayer('packages/client/src/**', { modules: [protocol, crypto, ...allOfNode] }),
+    // Browsers run this folder too.
+    restrictLayer('packages/client/src/guest/**', { modules: [protocol] }, ['arguments', 'session', 'transport']),
     restrictLayer('packages/client/src/testing.ts', {
       modules: [protocol, crypto, ...allOfNode, '@letterlock/server/*'],
     }),

@@ -29,6 +29,7 @@ import type {
   UpdateSecretOptions,
   WriteSecretOptions,
 } from './secrets/secrets.ts';
+import type { ConfirmLinkOptions, InvitationOptions, RequestLinkOptions, SendLinkOptions } from './links/links.ts';
 import type { OpenOptions } from './wraps/open-wrap.ts';
 import type { WrapOptions } from './wraps/wraps.ts';
 
@@ -81,6 +82,8 @@ export const verifyKeysetSignature: Signature = { jws: text, id: text };
 const fetchKeyset = { id: kinds.identityId, options: callOptions };
 const wrapStatus = { id: wrapId, options: optional(options({ ...callMembers, reader: optional(keyset) })) };
 const revokeWrap = { id: wrapId, options: callOptions };
+const onLink = { id: kinds.linkId, options: callOptions };
+const linkMembers = { ...callMembers, label: optional(kinds.linkLabel), expiresInSeconds: optional(kinds.number) };
 
 export const methods = {
   state: { options: callOptions },
@@ -109,6 +112,18 @@ export const methods = {
   acknowledge: { id: wrapId, claimId: kinds.chosenId, options: callOptions },
   wrapStatus,
   revokeWrap,
+  createSendLink: { options: options<SendLinkOptions>({ ...contentMembers, ...linkMembers, path: optional(path) }) },
+  createRequestLink: { options: optional(options<RequestLinkOptions>({ ...linkMembers, path: optional(path) })) },
+  createInvitation: {
+    options: optional(options<InvitationOptions>({ ...linkMembers, grants: optional(kinds.promisedGrants) })),
+  },
+  listLinks: { options: callOptions },
+  linkStatus: onLink,
+  confirmLink: { ...onLink, options: options<ConfirmLinkOptions>({ ...callMembers, code: kinds.confirmationCode }) },
+  openLink: onLink,
+  acknowledgeLink: onLink,
+  revokeLink: onLink,
+  visitLink: { request: kinds.document, options: callOptions },
   writeSecret: {
     options: options<WriteSecretOptions>({
       ...contentMembers,

@@ -12,6 +12,8 @@ import type {
   RegisterResponse,
   ServiceMode,
   TokenWriterResponse,
+  VisitLinkRequest,
+  VisitLinkResponse,
 } from '@letterlock/protocol';
 import * as administration from './admin/operations.ts';
 import * as bindingSecrets from './bindings/binding-secrets.ts';
@@ -33,6 +35,8 @@ import {
   type BindingTarget,
   type ExpectedHolders,
 } from './bindings/key-holders.ts';
+import * as links from './links/links.ts';
+import type { Link } from './links/read-link.ts';
 import type { Receipt } from './session/receipts.ts';
 import { NextVersions } from './secrets/next-version.ts';
 import type { SecretReaders } from './secrets/secret-readers.ts';
@@ -223,6 +227,91 @@ export class LetterlockClient implements Disposable {
    */
   async revokeWrap(id: string, options?: CallOptions): Promise<Receipt> {
     return revokeWrap(this.#session, id, new Deadline(options));
+  }
+
+  /**
+   * Creates a link that sends a secret to a person who has only a browser. The link gives no access until you pass that
+   * person's code to `confirmLink`.
+   * @throws LetterlockError 'denied', 'rate', or 'conflict' if the service's web listener is off.
+   * @throws RangeError if the content is too large or the lifetime is out of range.
+   */
+  async createSendLink(options: links.SendLinkOptions): Promise<Link> {
+    return links.createSendLink(this.#session, options, new Deadline(options));
+  }
+
+  /**
+   * Creates a link at which anyone who has it can submit one secret, encrypted to this identity.
+   * @throws The errors of `createSendLink`.
+   */
+  async createRequestLink(options: links.RequestLinkOptions = {}): Promise<Link> {
+    const { label, path, expiresInSeconds } = options;
+    return links.createEmptyLink(this.#session, 'request', { label, path, expiresInSeconds }, new Deadline(options));
+  }
+
+  /**
+   * Creates an invitation: a link at which a person offers the keys of a new identity. The identity must be an admin.
+   * @throws LetterlockError 'denied' or 'rate'.
+   */
+  async createInvitation(options: links.InvitationOptions = {}): Promise<Link> {
+    const { label, grants, expiresInSeconds } = options;
+    return links.createEmptyLink(this.#session, 'invite', { label, grants, expiresInSeconds }, new Deadline(options));
+  }
+
+  /** Returns this identity's links, newest first. A finished link is listed until a week after its expiry at most. */
+  async listLinks(options?: CallOptions): Promise<readonly links.ListedLink[]> {
+    return (await this.#send({ route: 'listLinks' }, options)).items;
+  }
+
+  /**
+   * Returns the state of one of this identity's links, with the guests that are waiting for confirmation.
+   * @throws LetterlockError 'not_found'.
+   */
+  async linkStatus(id: string, options?: CallOptions): Promise<Link> {
+    return links.callLink(this.#session, 'linkStatus', id, new Deadline(options));
+  }
+
+  /**
+   * Confirms the guest whose keys have this code. For a send link, encrypts the secret to that guest.
+   * @throws LetterlockError 'conflict' with the reason `code_mismatch` if no guest has the code, 'already_claimed',
+   * 'gone', 'denied' or 'not_found'.
+   */
+  async confirmLink(id: string, options: links.ConfirmLinkOptions): Promise<Link> {
+    return links.confirmLink(this.#session, id, options.code, new Deadline(options));
+  }
+
+  /**
+   * Fetches and decrypts the secret that was submitted at a request link. Nothing proves who submitted it. Call
+   * `acknowledgeLink` once you have stored the content. Until then, the secret can be fetched again.
+   * @throws LetterlockError 'conflict' if nothing was submitted yet, 'gone' or 'not_found'.
+   * @throws MissingKeyError if the identity no longer has the key that the link pins.
+   */
+  async openLink(id: string, options?: CallOptions): Promise<links.SubmittedSecret> {
+    return links.openSubmission(this.#session, id, new Deadline(options));
+  }
+
+  /**
+   * Confirms that the secret from `openLink` has arrived, so that the service deletes it.
+   * @throws LetterlockError 'conflict', 'already_claimed', 'gone' or 'not_found'.
+   */
+  async acknowledgeLink(id: string, options?: CallOptions): Promise<Link> {
+    return links.callLink(this.#session, 'acknowledgeLink', id, new Deadline(options));
+  }
+
+  /**
+   * Revokes a link, and deletes its secret. The state becomes `BURNED` if the reader has already fetched the secret.
+   * @throws LetterlockError 'gone' or 'not_found'.
+   */
+  async revokeLink(id: string, options?: CallOptions): Promise<Link> {
+    return links.callLink(this.#session, 'revokeLink', id, new Deadline(options));
+  }
+
+  /**
+   * Sends the request of an invitation's guest to the pinned service. Use this method as the transport of a `LinkVisit`
+   * from `@letterlock/client/guest`, which builds the request and verifies the response. The client needs no identity.
+   * @throws LetterlockError 'not_found', 'conflict', 'already_claimed', 'gone' or 'rate'.
+   */
+  async visitLink(request: VisitLinkRequest, options?: CallOptions): Promise<VisitLinkResponse> {
+    return this.#send({ route: 'visitLink', body: request }, options);
   }
 
   /**

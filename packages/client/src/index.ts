@@ -145,3 +145,13 @@ export {
   replicasOf,
   judgeProof,
 } from './deprecated.ts';
+export type {
+  ConfirmLinkOptions,
+  InvitationOptions,
+  LinkOptions,
+  ListedLink,
+  RequestLinkOptions,
+  SendLinkOptions,
+  SubmittedSecret,
+} from './links/links.ts';
+export type { Link, LinkGuest } from './links/read-link.ts';

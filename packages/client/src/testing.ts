@@ -34,6 +34,8 @@ export type TestGrant = Omit<Grant, 'who'>;
 export interface TestServer extends AsyncDisposable {
   /** The service's origin, `https://127.0.0.1:<port>`. */
   readonly address: string;
+  /** The URL of the page that opens links. Undefined unless `flags` sets `listen-web`. */
+  readonly pageUrl: string | undefined;
   /** The fingerprint that clients pin. Reading it before the service is initialised throws a TypeError. */
   readonly fingerprint: string;
   /** The fingerprint of this server process, which `initialise` and `giveShare` need as `boot`. */
@@ -101,6 +103,7 @@ export async function startTestServer(options: TestServerOptions = {}): Promise<
   };
   return {
     address,
+    pageUrl: running.pageUrl,
     get fingerprint() {
       if (running.fingerprint === undefined) throw new TypeError('Cannot pin the service: it is not initialised');
       return running.fingerprint;

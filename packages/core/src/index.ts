@@ -8,6 +8,7 @@ export * from './identities/index.ts';
 export * from './seal/index.ts';
 export * from './releases/index.ts';
 export * from './wraps/index.ts';
+export * from './links/index.ts';
 export * from './secrets/index.ts';
 export * from './secret-envelopes/index.ts';
 export * from './injection/index.ts';

@@ -58,6 +58,10 @@ export const limits = {
   /** The number of generations of the envelope key that can exist at the same time. */
   envelopeKeyGenerations: 16,
   deliveriesPerClaim: 8,
+  /** The number of browsers or terminals that can wait for the confirmation of one link. */
+  guestsPerLink: 10,
+  linkLabelBytes: 256,
+  grantsPerInvitation: 16,
   itemsPerPage: 1000,
   idsPerRevocationCheck: 200,
   explainCharacters: 512,
@@ -88,6 +92,10 @@ export const lifetimes = {
    * switch to another replica if the first replica fails.
    */
   bindingWindow: 300,
+  /** The minimum time that the reader of a link has left after a confirmation, and after first fetching the secret. */
+  linkGrace: 900,
+  /** The minimum time that the owner of a request link has to open a submitted secret. */
+  linkSubmission: 7 * 86_400,
   operationMaximum: 7 * 86_400,
   collectedShares: 900,
   transcript: 600,
@@ -120,6 +128,9 @@ export const lifetimes = {
 
 /** The number of failed authentications per minute after which a source address receives 429 responses. */
 export const failedProofsPerMinute = 20;
+
+/** The default number of requests per minute that one source address may send as the guest of a link. */
+export const guestRequestsPerMinute = 600;
 
 /** The HTTP header names that the protocol uses, and its authorization scheme. */
 export const headerNames = {
@@ -168,4 +179,7 @@ export const domains = {
   nonce: 'letterlock/v1/nonce\0',
   share: 'letterlock/v1/share\0',
   barrier: 'letterlock/v1/barrier\0',
+  linkToken: 'letterlock/v1/link\0',
+  linkId: 'letterlock/v1/link-id\0',
+  confirmationCode: 'letterlock/v1/link-code\0',
 } as const;

@@ -148,6 +148,14 @@ export const wrapId = formatted(
 );
 /** Accepts an id that the caller chooses, either for a new one-time secret or for an attempt to open one (a claim). */
 export const chosenId = formatted('16 bytes as 22 characters of base64url', 'bad_encoding', isIdentifier);
+export const linkId = formatted('the id of a link (22 characters of base64url)', 'bad_request', isIdentifier);
+export const linkLabel = textUpTo(limits.linkLabelBytes);
+export const confirmationCode = formatted(
+  'a confirmation code of 16 letters and digits',
+  'bad_request',
+  (value) => protocol.parseConfirmationCode(value) !== undefined,
+);
+export const promisedGrants = arrayOf('an array of grants', document);
 export const hash = formatted('a SHA-256 hash (43 characters of base64url)', 'bad_encoding', isHash);
 export const hashes = arrayOf('an array of hashes', hash);
 export const grantee = formatted(

@@ -86,7 +86,7 @@ export async function encryptSecret(
  * @throws RangeError if the result exceeds the size limit.
  */
 export function encodeWithMetadata(
-  action: 'wrap' | 'write',
+  action: 'wrap' | 'write' | 'send',
   request: Pick<SecretContent, 'content' | 'name' | 'type'>,
 ): SecretBytes {
   const metadata = { name: request.name, type: request.type };

@@ -26,6 +26,12 @@ const repeatable: Readonly<Partial<Record<RouteName, true>>> = {
   // Safe to repeat: a second request only passes the same decryption key to the same pod again.
   passKeys: true,
   revoke: true,
+  createLink: true,
+  openLink: true,
+  confirmLink: true,
+  acknowledgeLink: true,
+  revokeLink: true,
+  visitLink: true,
   writeSecret: true,
   readSecret: true,
   listSecrets: true,

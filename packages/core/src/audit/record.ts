@@ -16,6 +16,19 @@ export const auditActs = [
   'wrap.burn',
   'wrap.expire',
   'wrap.purge',
+  'link.create',
+  /** A guest opened a link, and is waiting for the owner's confirmation. */
+  'link.offer',
+  'link.confirm',
+  'link.submit',
+  'link.open',
+  'link.acknowledge',
+  'link.revoke',
+  'link.status',
+  'link.list',
+  'link.burn',
+  'link.expire',
+  'link.purge',
   'secret.write',
   /** The service decrypted a version to build another. The reason is `update`, `rollback`, `copy` or `export`. */
   'secret.prepare',
@@ -88,6 +101,7 @@ export type AuditAct = (typeof auditActs)[number];
  * - `svid-token`: a pod's certificate and its application's ServiceAccount token.
  * - `token`: a public key that was registered for a short time with a pod's ServiceAccount token.
  * - `envelope`: the writer's signature in a SecretEnvelope.
+ * - `guest`: the signature of a link's guest, whose key is not a registered identity.
  */
 export type AuditFactor =
   | 'proof'
@@ -100,8 +114,9 @@ export type AuditFactor =
   | 'svid'
   | 'svid-token'
   | 'token'
-  | 'envelope';
-export type AuditListener = 'direct' | 'agent' | 'peer' | 'none';
+  | 'envelope'
+  | 'guest';
+export type AuditListener = 'direct' | 'agent' | 'peer' | 'web' | 'none';
 /** The way in which the caller's signed proof was bound to the TLS connection. */
 export type ChannelBindingKind = 'exporter' | 'key' | 'none';
 
@@ -114,8 +129,9 @@ export interface AuditFacts {
   readonly listener: AuditListener;
   readonly cb: ChannelBindingKind;
   /**
-   * The logical name of the object that was acted on: `wrap/<id>`, `secret/<path>`, `secret/<path>#<version>`,
-   * `id/<id>`, `grant/<who>`, `sys/seal`, `bk/<namespace>/<binding>`, `ek/<key id>`, or a pod's SPIFFE id.
+   * The logical name of the object that was acted on: `wrap/<id>`, `link/<id>`, `secret/<path>`,
+   * `secret/<path>#<version>`, `id/<id>`, `grant/<who>`, `sys/seal`, `bk/<namespace>/<binding>`, `ek/<key id>`, or a
+   * pod's SPIFFE id.
    */
   readonly obj: string;
   readonly outcome: 'ok' | 'refused';

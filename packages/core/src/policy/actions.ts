@@ -9,6 +9,7 @@ import {
   isReservedPath,
   operationDeclarations,
   operationNames,
+  type LinkKind,
   type OperationName,
   type OperationTargets,
   type ProblemCode,
@@ -16,7 +17,7 @@ import {
 } from '@letterlock/protocol';
 import type { Caller } from '../proof/proven.ts';
 import { findBindingRefusal, type BindingAccess } from './binding-rules.ts';
-import { findGrant, listingVerbs, mayList } from './grants.ts';
+import { findGrant, findGrantedPath, listingVerbs, mayList } from './grants.ts';
 import type { Refusal, PolicyContext } from './world.ts';
 
 /**
@@ -35,6 +36,10 @@ type OperationAction = {
 export type Action =
   | { readonly act: 'wrap.store'; readonly id: string; readonly path: string; readonly writer: string }
   | { readonly act: 'wrap.open' | 'wrap.acknowledge' | 'wrap.revoke' | 'wrap.status'; readonly id: string }
+  /** Without a path, a grant of `wrap` on any path permits the link. */
+  | { readonly act: 'link.create'; readonly id: string; readonly kind: LinkKind; readonly path: string | undefined }
+  | { readonly act: `link.${'status' | 'open' | 'confirm' | 'acknowledge' | 'revoke'}`; readonly id: string }
+  | { readonly act: 'link.list' }
   | { readonly act: 'secret.write'; readonly id: string; readonly path: string; readonly writer: string }
   | { readonly act: 'secret.read' | 'secret.versions' | 'secret.destroy' | 'secret.prepare'; readonly path: string }
   /** A keeper passes decryption keys to a pod. `path` is the binding's path, `k8s/<namespace>/<binding>`. */
@@ -126,6 +131,16 @@ function notGranted(verb: Exclude<Verb, 'list'>, code: ProblemCode = 'denied') {
   };
 }
 
+/** Refuses an invitation unless the caller is an admin, and any other link unless the caller has a grant of `wrap`. */
+const linkNotGranted: Rule<'link.create'> = (caller, action, world) => {
+  if (action.kind === 'invite') return caller.isAdmin ? undefined : { code: 'denied', reason: 'admin_required' };
+  if (caller.isAdmin) return { code: 'denied', reason: 'admin_handles_no_content' };
+  const path = action.path ?? findGrantedPath(world.grants, 'wrap', world.nowSeconds);
+  // SecretBindings decide access to reserved paths, and no binding permits links.
+  if (path === undefined || isReservedPath(path)) return { code: 'denied', reason: 'no_grant' };
+  return notGranted('wrap')(caller, { path }, world);
+};
+
 /**
  * Refuses to list a path unless the caller has a permission at or below that path. Any caller may list the top level,
  * because the result contains only the entries that the caller may see.
@@ -171,6 +186,7 @@ const certificateMissing: Rule<'workload.renew' | 'workload.restart'> = (caller)
   caller.workload?.by === 'svid' ? undefined : { code: 'denied', reason: 'svid_missing' };
 
 const wrap = ({ id }: { readonly id: string }): string => `wrap/${id}`;
+const link = ({ id }: { readonly id: string }): string => `link/${id}`;
 const secret = ({ path = '' }: { readonly path: string | undefined }): string => `secret/${path}`;
 const identity = ({ id }: { readonly id: string }): string => `id/${id}`;
 const grantee = ({ who }: { readonly who: string }): string => `grant/${who}`;
@@ -181,6 +197,8 @@ const service = (): string => 'sys/seal';
 // These rules allow any authenticated caller except an admin. `reduceWrap` later checks that the caller is the writer
 // or reader of the one-time secret (wrap).
 const byParty = { basis: 'party', rules: [adminReads], object: wrap, isStoring: false } as const;
+// `Links` checks that the caller owns the link.
+const byLinkOwner = { basis: 'party', rules: [], object: link, isStoring: false } as const;
 const bySecret = { basis: 'grant', object: secret, isStoring: false, usesGrants: true } as const;
 // These actions need not wait until every admin has confirmed their share (`isStoring` is false), because losing an
 // agent's enrolment record does no harm: the agent enrols again.
@@ -231,6 +249,13 @@ export const actions: { readonly [N in ActionName]: ActionRow<N> } = {
   // A caller whose grant has the `destroy` verb on a one-time secret's path may also revoke that secret.
   'wrap.revoke': { ...byParty, usesGrants: true },
   'wrap.status': byParty,
+  'link.create': { basis: 'grant', rules: [linkNotGranted], object: link, isStoring: true, usesGrants: true },
+  'link.status': byLinkOwner,
+  'link.open': byLinkOwner,
+  'link.confirm': { ...byLinkOwner, usesGrants: true },
+  'link.acknowledge': byLinkOwner,
+  'link.revoke': { ...byLinkOwner, usesGrants: true },
+  'link.list': { ...byLinkOwner, object: () => 'link' },
   'secret.write': {
     ...bySecret,
     rules: [adminStores, writerIsAnother, notGranted('write')],

@@ -13,7 +13,7 @@ import {
 import type { Caller, Proven } from '../proof/proven.ts';
 import { actions, type ActionName, type ActionOf, type ActionRow, type OperationActionName } from './actions.ts';
 import { findBindingRefusal, findCurrentBinding, listKeyHolders, findRecipientName } from './binding-rules.ts';
-import { findGrant, mayList } from './grants.ts';
+import { findGrant, findGrantedPath, mayList } from './grants.ts';
 import { findOnceLifetime } from './live-binding.ts';
 import type { Permitted } from './permitted.ts';
 import { isPublished, isPublisher } from './publisher-rules.ts';
@@ -51,6 +51,7 @@ export function decide<N extends ActionName>(
     caller,
     action,
     allows,
+    findGrantedPath: (verb: Verb) => findGrantedPath(world.grants, verb, world.nowSeconds),
     mayList: mayListPath,
     findBinding: (binding: string) => findCurrentBinding(binding, world.bindings),
     findRecipientName: receivesAs,

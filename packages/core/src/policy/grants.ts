@@ -3,7 +3,7 @@
  * access, never deny it, so the order of grants does not matter.
  * @module
  */
-import { isAtOrBelow, type Grant, type Verb } from '@letterlock/protocol';
+import { isAtOrBelow, isReservedPath, type Grant, type Verb } from '@letterlock/protocol';
 
 /** A request to use one verb on one path at a given time. */
 export interface RequestedAccess {
@@ -50,6 +50,15 @@ export function findListingGrant(grants: readonly Grant[], path: string, nowSeco
 /** Checks whether the grants allow the caller to list a path. */
 export function mayList(grants: readonly Grant[], path: string, nowSeconds: number): boolean {
   return findListingGrant(grants, path, nowSeconds) !== undefined;
+}
+
+/** Returns the first path, in alphabetical order, on which the grants give a verb. Reserved paths do not count. */
+export function findGrantedPath(grants: readonly Grant[], verb: Verb, nowSeconds: number): string | undefined {
+  return grants
+    .filter((grant) => findGrantViolation(grant, { verb, path: grant.path, nowSeconds }) === undefined)
+    .map(({ path }) => path)
+    .toSorted()
+    .find((path) => !isReservedPath(path));
 }
 
 /** The result of matching a caller's grants against an access. */

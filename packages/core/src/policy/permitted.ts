@@ -17,6 +17,8 @@ export interface Permitted<N extends ActionName> {
    * example, revoking a one-time secret can require `destroy` on its path, which is known only once its record is read.
    */
   readonly allows: (verb: Verb, path: string) => boolean;
+  /** Returns a path on which the caller's grants give a verb, or undefined if there is none. */
+  readonly findGrantedPath: (verb: Verb) => string | undefined;
   /** Checks whether a listing may show a path, because the caller may list, read or write at or below that path. */
   readonly mayList: (path: string) => boolean;
   /** Returns the live binding with this `<namespace>/<name>`, or undefined if there is none. */

@@ -72,7 +72,7 @@ export interface ProblemMembers {
    * newest version that can still be read.
    */
   readonly ver?: number | undefined;
-  /** The quota that was reached: `secret_versions`, `wraps` or `grants`. Set on `rate` and `conflict` errors. */
+  /** The quota that was reached: `secret_versions`, `wraps`, `grants`, `links` or `guests`. */
   readonly limit?: string | undefined;
 }
 

@@ -10,6 +10,7 @@ import type { ProblemCode } from './problems.ts';
 import { checkNextShareRequest, quorumStatusResponse } from './quorum-bodies.ts';
 import { releasesResponse } from './release-bodies.ts';
 import type { Reader } from '../encoding/shape.ts';
+import * as links from '../links/link-bodies.ts';
 
 /**
  * How a caller authenticates on a route.
@@ -48,6 +49,12 @@ const proven = { ...post, authentication: 'proof' } as const;
 const signed = { ...post, authentication: 'signed-body' } as const;
 const wrapStateProblems = ['not_found', 'already_claimed', 'conflict', 'gone'] as const;
 const storeProblems = ['bad_key', 'bad_envelope', 'unknown_recipient', 'denied', 'conflict'] as const;
+const onLink = {
+  ...proven,
+  request: bodies.emptyBody,
+  response: links.linkResponse,
+  problems: wrapStateProblems,
+} as const;
 
 export const routes = {
   state: {
@@ -209,6 +216,58 @@ export const routes = {
     authentication: 'proof-or-connection',
     response: bodies.statusResponse,
     problems: ['not_found'],
+  },
+  createLink: {
+    ...proven,
+    path: '/v1/links',
+    summary: 'Create a link that sends a secret, requests a secret, or invites a person',
+    request: links.createLinkRequest,
+    response: links.linkResponse,
+    success: [200, 201],
+    problems: storeProblems,
+  },
+  listLinks: {
+    ...read,
+    path: '/v1/links',
+    summary: "The caller's links",
+    authentication: 'proof',
+    response: links.listLinksResponse,
+    problems: [],
+  },
+  linkStatus: {
+    ...read,
+    path: '/v1/links/{link}',
+    summary: 'State of a link, and the keys that are waiting for confirmation',
+    authentication: 'proof',
+    response: links.linkResponse,
+    problems: ['not_found'],
+  },
+  openLink: {
+    ...onLink,
+    path: '/v1/links/{link}/open',
+    summary: "Receive the envelope of a link that is encrypted to the link's owner",
+  },
+  confirmLink: {
+    ...onLink,
+    path: '/v1/links/{link}/confirm',
+    summary: 'Choose the guest that receives the secret or the invitation',
+    request: links.confirmLinkRequest,
+    problems: ['bad_envelope', 'denied', ...wrapStateProblems],
+  },
+  acknowledgeLink: {
+    ...onLink,
+    path: '/v1/links/{link}/ack',
+    summary: 'Confirm that a requested secret was received, so that the service deletes it',
+  },
+  revokeLink: { ...onLink, path: '/v1/links/{link}/revoke', summary: 'Revoke a link' },
+  visitLink: {
+    ...signed,
+    path: '/v1/guest',
+    summary:
+      'Use a link as its guest. The API serves invitations, and the web listener serves the links that send or request a secret',
+    request: links.visitLinkRequest,
+    response: links.visitLinkResponse,
+    problems: ['bad_key', 'bad_envelope', ...wrapStateProblems],
   },
   writeSecret: {
     ...post,

@@ -8,6 +8,7 @@
 export const typ = {
   keyset: 'letterlock-keyset+jws',
   proof: 'letterlock-proof+jws',
+  guest: 'letterlock-guest+jws',
   envelope: 'letterlock-env+jws',
   slot: 'letterlock-slot+jwe',
   payload: 'letterlock-payload+jwe',

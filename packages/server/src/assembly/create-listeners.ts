@@ -1,10 +1,11 @@
 /**
- * Creates the HTTPS listener for clients and the gRPC listener for replicas and agents. Both listeners are created
- * before the first unseal, start listening later, and are closed together.
+ * Creates the HTTPS listener for clients, the gRPC listener for replicas and agents, and the web listener. They are
+ * created before the first unseal, start listening later, and are closed together.
  * @module
  */
 import type { NonceAuthority } from '@letterlock/core';
 import { toVerifyingKey } from '@letterlock/crypto';
+import { guestRequestsPerMinute } from '@letterlock/protocol';
 import type { RunningAudit } from '../audit/run-audit.ts';
 import { AgentLimit } from '../grpc/agent-limit.ts';
 import { createAgentService } from '../grpc/agent-service.ts';
@@ -13,12 +14,14 @@ import { createPeerService } from '../grpc/peer-service.ts';
 import { createApi } from '../http/api.ts';
 import { defaultTimeouts, buildSecureContextOptions, type ListenerTimeouts } from '../http/listener-settings.ts';
 import { NewcomerLimits } from '../http/limits/newcomer-limits.ts';
+import { RequestRates } from '../http/limits/request-rates.ts';
 import type { Services } from '../http/ports.ts';
 import type { KubernetesPorts } from '../session/kubernetes-ports.ts';
 import { createAgentCalls } from '../agent-api/agent-calls.ts';
 import { createGrpcConnectionLimits, disconnectPod } from '../agent-api/connection-limits.ts';
 import { createListenerThreads } from '../listeners/listener-threads.ts';
 import { createApiListener, listen, buildLoopbackOrigins } from '../listeners/listening.ts';
+import { createWebListener, type WebListener } from '../web/web-listener.ts';
 import type { ServerParts } from './server-parts.ts';
 
 export interface ListenersOptions extends Omit<ServerParts, 'boot'> {
@@ -27,17 +30,20 @@ export interface ListenersOptions extends Omit<ServerParts, 'boot'> {
   /** The Kubernetes access that is needed to serve pods, or undefined outside Kubernetes. */
   readonly workloadPorts: KubernetesPorts | undefined;
   readonly timeouts?: Partial<ListenerTimeouts> | undefined;
+  readonly certificateCheckMilliseconds?: number | undefined;
 }
 
 export interface Listeners {
   /**
-   * Binds the HTTPS and gRPC listeners to their addresses.
+   * Binds the listeners to their addresses.
    * @returns The origin (`https://host:port`) at which clients reach the API, or the first if there are several.
    * @throws A system error, such as EADDRINUSE, if a listener cannot bind its address.
    */
   readonly listen: () => Promise<string>;
   /** Returns the number of agents that this replica serves. */
   readonly countAgents: () => number;
+  /** Returns the URL of the page that opens links, or undefined if the web listener is off. */
+  readonly pageUrl: () => string | undefined;
   /** Closes all gRPC connections from a pod. */
   readonly disconnect: (podUid: string) => void;
   /** Closes the listeners, and gives requests in flight up to 10 s to finish. */
@@ -61,6 +67,8 @@ export function createListeners(dependencies: ListenersOptions): Listeners {
     clock,
     metrics,
     newcomers: new NewcomerLimits({ clock, findSignedPod: workloadPorts?.findSignedPod }),
+    guestRates: new RequestRates(clock, guestRequestsPerMinute),
+    pageUrl: () => web?.addresses().pageUrl,
     publicOrigins: () => publicOrigins,
     unsealed: () => installation.session,
     // Ignore a failure to store the identities and grants from the configuration. Initialisation itself has already
@@ -74,6 +82,17 @@ export function createListeners(dependencies: ListenersOptions): Listeners {
     ...certificates.direct,
     timeouts: { ...defaultTimeouts, ...dependencies.timeouts },
   };
+  const { certificateCheckMilliseconds } = dependencies;
+  const web: WebListener | undefined =
+    config.web &&
+    createWebListener({
+      config: config.web,
+      services,
+      clock,
+      log,
+      timeouts: options.timeouts,
+      certificateCheckMilliseconds,
+    });
   const direct = threads === 1 ? createApiListener(options) : createListenerThreads(threads - 1, options);
   const peers = createPeerService({
     installation,
@@ -106,16 +125,19 @@ export function createListeners(dependencies: ListenersOptions): Listeners {
   });
   return {
     async listen() {
+      // Bind the web listener first, so that the API never reports a page whose port is not known yet.
+      await web?.listen();
       publicOrigins = getOrigins(await direct.listen(config.listen.direct));
       if (grpc !== undefined) await listen(grpc.server, config.listen.grpc!, { setting: 'listen.grpc', log });
       return publicOrigins[0]!;
     },
     countAgents: () => limit.count,
+    pageUrl: services.pageUrl,
     disconnect(podUid) {
       if (grpc !== undefined) disconnectPod(grpc, podUid);
     },
     async close() {
-      const closed = Promise.all([direct.close(drainMilliseconds), grpc?.close(drainMilliseconds)]);
+      const closed = Promise.all([direct.close(drainMilliseconds), grpc?.close(drainMilliseconds), web?.close()]);
       // Stop the watch streams only after the listener has sent GOAWAY, so that agents reconnect to another replica.
       closing.abort();
       await closed;

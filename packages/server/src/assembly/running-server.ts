@@ -51,6 +51,8 @@ export interface RunningServer {
   /** The origin (`https://host:port`) at which clients reach the API. If there are several, this is the first. */
   readonly origin: string;
   readonly healthOrigin: string | undefined;
+  /** The URL of the page that opens links, or undefined if the web listener is off. */
+  readonly pageUrl: string | undefined;
   /** The fingerprint of the instance key, which clients pin. Undefined until the service is initialised. */
   readonly fingerprint: string | undefined;
   readonly bootFingerprint: string;
@@ -68,7 +70,7 @@ export interface RunningServer {
   close(): Promise<void>;
 }
 
-export interface RunningServerOptions extends ServerParts, Pick<RunningServer, 'origin' | 'healthOrigin'> {
+export interface RunningServerOptions extends ServerParts, Pick<RunningServer, 'origin' | 'healthOrigin' | 'pageUrl'> {
   readonly output: StandardOutput;
   readonly audit: RunningAudit;
   readonly certificateFiles: RunningTask;
@@ -80,7 +82,7 @@ export interface RunningServerOptions extends ServerParts, Pick<RunningServer, '
 }
 
 export function createRunningServer(options: RunningServerOptions): RunningServer {
-  const { origin, healthOrigin, log, boot, installation, storage, certificates, kubernetes } = options;
+  const { origin, healthOrigin, pageUrl, log, boot, installation, storage, certificates, kubernetes } = options;
   const finished = Promise.withResolvers<void>();
   let closing: Promise<void> | undefined;
   const close = async (): Promise<void> => {
@@ -101,6 +103,7 @@ export function createRunningServer(options: RunningServerOptions): RunningServe
   const server: RunningServer = {
     origin,
     healthOrigin,
+    pageUrl,
     get fingerprint() {
       const { configuration } = installation;
       return configuration === undefined ? undefined : importVerifyingKey(configuration.sik).thumbprint;
@@ -125,6 +128,9 @@ export function createRunningServer(options: RunningServerOptions): RunningServe
   const { fingerprint, bootFingerprint } = server;
   const { state } = installation;
   const { trustDomain } = options.config;
-  log.info({ origin, health: healthOrigin, state, trustDomain, fingerprint, boot: bootFingerprint }, 'Listening');
+  log.info(
+    { origin, health: healthOrigin, page: pageUrl, state, trustDomain, fingerprint, boot: bootFingerprint },
+    'Listening',
+  );
   return server;
 }

@@ -36,6 +36,7 @@ export function checkSettings(
   const faults = [
     ...checkPorts(settings, machine.firstBindablePort),
     ...checkFilePair(settings, 'tls.certFile', 'tls.keyFile'),
+    ...checkFilePair(settings, 'web.certFile', 'web.keyFile'),
     ...checkFilePair(settings, 'kubernetes.webhook.certFile', 'kubernetes.webhook.keyFile'),
   ];
   const refuse = (at: string, message: string): void => {
@@ -82,6 +83,14 @@ export function checkSettings(
       'publicOrigins',
       "is missing: it is required unless listen.direct is a loopback address, because the server must check the origin in each client's signed request",
     );
+  const web = settings['listen.web'];
+  if (web !== undefined && settings['web.origin'] === undefined && !isLoopback(web.host))
+    refuse('web.origin', 'is missing: links contain it, so it is required unless listen.web is a loopback address');
+  if (
+    web === undefined &&
+    (settings['web.origin'] ?? settings['web.pageUrl'] ?? settings['web.certFile']) !== undefined
+  )
+    refuse('listen.web', 'is missing: the web settings have no effect without it');
   if (adminKeys.size < certificates.length)
     refuse('init.certificates', 'expected a different key for each admin, but two certificates have the same key');
   if (settings['init.threshold'] > certificates.length)
@@ -100,7 +109,7 @@ export function checkSettings(
 }
 
 function checkPorts(settings: SettingValues, firstFreePort: number): readonly ConfigFault[] {
-  const listeners = (['listen.direct', 'listen.grpc', 'listen.webhook', 'listen.health'] as const)
+  const listeners = (['listen.direct', 'listen.grpc', 'listen.webhook', 'listen.web', 'listen.health'] as const)
     .map((at) => ({ at, port: settings[at]?.port ?? 0 }))
     .filter(({ port }) => port !== 0);
   return listeners.flatMap(({ at, port }, index) => {
@@ -114,9 +123,10 @@ function checkPorts(settings: SettingValues, firstFreePort: number): readonly Co
   });
 }
 
-function checkFilePair<
-  K extends 'tls.certFile' | 'tls.keyFile' | 'kubernetes.webhook.certFile' | 'kubernetes.webhook.keyFile',
->(settings: SettingValues, ...pair: readonly [K, K]): readonly ConfigFault[] {
+function checkFilePair<K extends `${'tls' | 'web' | 'kubernetes.webhook'}.${'certFile' | 'keyFile'}`>(
+  settings: SettingValues,
+  ...pair: readonly [K, K]
+): readonly ConfigFault[] {
   const missing = pair.filter((key) => settings[key] === undefined);
   return missing.length === 1
     ? [{ at: missing[0]!, message: 'is missing: set both the certificate file and the key file, or neither' }]

@@ -91,6 +91,8 @@ function compose(settings: SettingValues, ca: RotationTimes, machine: MachineFac
   const access = settings['kubernetes.access'];
   const { serviceAccount, namespaces } = mapping('kubernetes.publisher.');
   const { certFile, keyFile, ...webhook } = mapping('kubernetes.webhook.');
+  const { certFile: webCertFile, keyFile: webKeyFile, ...web } = mapping('web.');
+  const webAddress = settings['listen.web'];
   const { minimumTls, ...collector } = mapping('audit.collector.');
   return {
     ...mapping(''),
@@ -98,6 +100,8 @@ function compose(settings: SettingValues, ca: RotationTimes, machine: MachineFac
     store: settings.store === 'memory' ? { memory: mapping('store.memory.') } : { etcd: mapping('store.etcd.') },
     listen: mapping('listen.'),
     tls: toTlsFiles(settings['tls.certFile'], settings['tls.keyFile']),
+    /** The settings of the web listener, or undefined if it is off. */
+    web: webAddress && { ...web, address: webAddress, tls: toTlsFiles(webCertFile, webKeyFile) },
     init: mapping('init.'),
     /** How replicas prove to each other that they are genuine, or undefined if attestation is not configured. */
     attest:

@@ -5,6 +5,7 @@ import {
   canonicalize,
   parseDurationSeconds,
   grant,
+  isPageUrl,
   isProblemError,
   matching,
   oneOf,
@@ -69,6 +70,14 @@ export const publicOrigin = createReader(
   (text) => (isPublicOrigin(text) ? text : undefined),
   'an origin in the form https://host or https://host:port, in lower case, without port 443, a path or a trailing slash',
 );
+export const webOrigin = createReader(
+  (text) => (isPageUrl(`${text}/`) && new URL(text).origin === text ? text : undefined),
+  'an origin in the form https://host or https://host:port, in lower case, without port 443, a path or a trailing slash',
+);
+export const pageUrl = createReader((text) => {
+  const { href } = new URL(text);
+  return isPageUrl(href) ? href : undefined;
+}, 'an https:// URL without a query or a fragment, such as https://static.example.com/letterlock/');
 export const sinkAddress: SettingReader<SinkAddress> = createReader(parseSinkAddress, sinkAddressForm);
 
 /** Parses a TLS version. It also accepts a number, because YAML reads an unquoted `1.3` as a number. */

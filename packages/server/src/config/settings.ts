@@ -7,6 +7,7 @@ import { defaultInjectionSettings } from '@letterlock/core';
 import {
   agentStartupCommand,
   boolean,
+  guestRequestsPerMinute,
   imageDigest,
   integer,
   limits,
@@ -140,6 +141,11 @@ export const settings = {
     default: 'none',
     help: 'Listen address of the admission webhook (TLS 1.3), usually :10250, or none. Requires kubernetes.access.',
   },
+  'listen.web': {
+    read: readers.optionalListenAddress,
+    default: 'none',
+    help: 'Listen address of the page on which people without an identity open links, usually :8080, or none. It uses plain HTTP, for a proxy or Ingress that terminates TLS, unless web.certFile is set.',
+  },
   'listen.health': {
     read: readers.optionalListenAddress,
     default: '127.0.0.1:9090',
@@ -165,6 +171,32 @@ export const settings = {
   'tls.keyFile': {
     read: readers.filePath,
     help: 'PEM private key for tls.certFile. The key file must not be world-readable.',
+  },
+  'web.origin': {
+    read: readers.webOrigin,
+    help: 'Origin (https://host or https://host:port) at which browsers reach listen.web. Optional if listen.web is a loopback address.',
+  },
+  'web.pageUrl': {
+    read: readers.pageUrl,
+    help: "URL of a copy of the page's static files that you host elsewhere. If this is set, links point to that URL, only that origin may call listen.web from a browser, and the service does not serve the page.",
+  },
+  'web.certFile': {
+    read: readers.filePath,
+    help: 'PEM certificate chain with which listen.web serves HTTPS instead of plain HTTP. The file is reloaded when it changes.',
+  },
+  'web.keyFile': {
+    read: readers.filePath,
+    help: 'PEM private key for web.certFile. The key file must not be world-readable.',
+  },
+  'web.proxies': {
+    ...integerSetting(0, 8),
+    default: 0,
+    help: 'Number of proxies in front of listen.web that append to the X-Forwarded-For header. The header is used only for rate limits. With 0, the header is ignored, and all clients of a proxy share one limit.',
+  },
+  'web.requestsPerMinute': {
+    ...integerSetting(10, 100_000),
+    default: guestRequestsPerMinute,
+    help: 'Maximum number of requests about links that one address may send to listen.web of one replica in a minute. All addresses together may send ten times as many.',
   },
   'init.certificates': {
     type: 'list',
@@ -402,6 +434,11 @@ export const settings = {
     ...integerSetting(1, 10_000_000),
     default: 10_000,
     help: 'Maximum number of wraps (one-time secrets) that one writer or SecretBinding may have at a time. Opened, revoked and expired wraps do not count.',
+  },
+  'quotas.liveLinksPerIdentity': {
+    ...integerSetting(1, 800),
+    default: 100,
+    help: 'Maximum number of links that one identity or admin may have at a time. Used, revoked and expired links do not count. Each link stores at most one secret.',
   },
   'quotas.liveSecretVersionsPerIdentity': {
     ...integerSetting(1, 10_000_000),

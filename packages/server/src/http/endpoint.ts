@@ -177,7 +177,7 @@ export function ok(document: object, status = 200): SuccessResponse {
  * Returns the services that exist only while the server is unsealed.
  * @throws 'sealed' otherwise.
  */
-export function requireUnsealed(services: Services): UnsealedServices {
+export function requireUnsealed(services: Pick<Services, 'unsealed'>): UnsealedServices {
   const unsealed = services.unsealed();
   if (unsealed === undefined) throw new ProblemError('sealed');
   return unsealed;

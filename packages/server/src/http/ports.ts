@@ -13,6 +13,8 @@ import type {
   IdentityRegistry,
   Installation,
   Keepers,
+  LinkGuests,
+  Links,
   NonceAuthority,
   OperationLedger,
   Releases,
@@ -29,6 +31,7 @@ import type {
 } from '@letterlock/core';
 import type { RouteName } from '@letterlock/protocol';
 import type { NewcomerLimits } from './limits/newcomer-limits.ts';
+import type { RequestRates } from './limits/request-rates.ts';
 
 /** The services that exist only while the server is unsealed. */
 export interface UnsealedServices {
@@ -37,6 +40,8 @@ export interface UnsealedServices {
   readonly identities: IdentityRegistry;
   readonly grants: GrantRegistry;
   readonly wraps: Wraps;
+  readonly links: Links;
+  readonly linkGuests: LinkGuests;
   readonly secrets: Secrets;
   readonly ledger: OperationLedger;
   readonly releases: Releases;
@@ -106,6 +111,10 @@ export interface Services {
   readonly clock: Clock;
   readonly metrics: HttpMetrics;
   readonly newcomers: NewcomerLimits;
+  /** The rate limit for guests that use invitations through the API. */
+  readonly guestRates: RequestRates;
+  /** Returns the URL of the page that opens links, or undefined if the web listener is off. */
+  readonly pageUrl: () => string | undefined;
   /** Returns the API's origins, which are known only once the listener is listening. */
   readonly publicOrigins: () => readonly string[];
   /**

@@ -11,7 +11,8 @@ describe('findRoute()', () => {
     const { method, path }: Route = routes[name];
     const value = path.includes('/identities/') ? thumbprint : id;
     const binding = { ns: 'shop', name: 'orders-db' };
-    const segments = path.includes('{id}') ? { id: value } : path.includes('{ns}') ? binding : {};
+    const link = path.includes('{link}') ? { link: id } : {};
+    const segments = path.includes('{id}') ? { id: value } : path.includes('{ns}') ? binding : link;
     expect(findRoute(method, buildRoutePath(name, segments))).toEqual({ name, route: routes[name], segments });
   });
 

@@ -26,6 +26,7 @@ export interface RouteMatch {
  */
 export const segmentReaders: Readonly<Record<string, Reader<string>>> = {
   wraps: withDescription('Envelope id', identifier),
+  links: withDescription('Link id', identifier),
   identities: withDescription('Identity id', hash),
   bindings: withDescription(
     'Namespace of the SecretBinding',

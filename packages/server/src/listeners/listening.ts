@@ -9,7 +9,7 @@ import { buildSecureContextOptions } from '../http/listener-settings.ts';
 import type { TlsMaterial } from '../tls/tls-files.ts';
 import type { ListenAddress } from '../process/address.ts';
 
-export type ListenSetting = 'listen.direct' | 'listen.grpc' | 'listen.webhook' | 'listen.health';
+export type ListenSetting = 'listen.direct' | 'listen.grpc' | 'listen.webhook' | 'listen.web' | 'listen.health';
 
 /**
  * Binds a server to an address.

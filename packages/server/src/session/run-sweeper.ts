@@ -20,7 +20,7 @@ interface SweptPage {
   readonly damaged: number;
   readonly isPassComplete: boolean;
 }
-type SweptServices = Pick<UnsealedServices, 'wraps' | 'secrets' | 'ledger'>;
+type SweptServices = Pick<UnsealedServices, 'wraps' | 'links' | 'secrets' | 'ledger'>;
 type SweepPage = (session: SweptServices, signal: AbortSignal) => Promise<SweptPage>;
 
 /**
@@ -51,6 +51,7 @@ export function runSweeper(options: {
       metrics.secretChanged('expired', report.expired);
       return report;
     },
+    links: withCursor(({ links }, page) => links.sweep(page)),
     operations: withCursor(({ ledger }, page) => ledger.sweep(page)),
     peers: withCursor((_, page) => installation.sweepStartRecords(page)),
   };

@@ -1,0 +1,79 @@
+/** Sends a guest's requests to the web listener with `fetch`. @module */
+import {
+  canonicalize,
+  isPageUrl,
+  pageSettings,
+  pageSettingsFile,
+  ProblemError,
+  problems,
+  routes,
+  type JcsValue,
+  type ProblemDocument,
+  type Reader,
+} from '@letterlock/protocol';
+import type { GuestTransport } from './link-visit.ts';
+
+/** The time allowed for one request. It is long enough to upload the largest secret on a slow mobile network. */
+const timeoutMilliseconds = 60_000;
+
+/**
+ * Returns a transport to the service that a page belongs to. The transport finds the service in the file `service.json`
+ * beside the page, so it also works if the page is hosted elsewhere. A network failure or a response from something
+ * other than Letterlock rejects with 'unavailable'.
+ * @param pageUrl - The link without its fragment.
+ */
+export function connectToPage(pageUrl: string): GuestTransport {
+  let origin: string | undefined;
+  return async (request) => {
+    origin ??= await findOrigin(pageUrl);
+    const init = { method: 'POST', headers: { 'Content-Type': 'application/json' }, body: canonicalize(request) };
+    return fetchDocument(`${origin}${routes.visitLink.path}`, routes.visitLink.response, init);
+  };
+}
+
+async function findOrigin(pageUrl: string): Promise<string> {
+  const url = new URL(pageSettingsFile, pageUrl).href;
+  const { origin } = await fetchDocument(url, pageSettings, {});
+  if (isPageUrl(`${origin}/`)) return origin;
+  throw new ProblemError('unavailable', { reason: 'bad_answer', detail: `${url} does not name an https:// origin` });
+}
+
+async function fetchDocument<T>(url: string, read: Reader<T>, init: RequestInit): Promise<T> {
+  let response: Response;
+  let text: string;
+  try {
+    const signal = AbortSignal.timeout(timeoutMilliseconds);
+    response = await fetch(url, { ...init, credentials: 'omit', redirect: 'error', signal });
+    text = await response.text();
+  } catch (cause) {
+    throw new ProblemError('unavailable', { reason: 'network', detail: `Cannot reach ${new URL(url).origin}`, cause });
+  }
+  let refusal: ProblemError | undefined;
+  try {
+    const document = JSON.parse(text) as JcsValue;
+    if (response.ok) return read(document, '');
+    refusal = toRefusal(document as Partial<ProblemDocument>, response);
+  } catch {
+    // The error below describes a body that is not the expected JSON, such as the error page of a proxy.
+  }
+  if (refusal !== undefined) throw refusal;
+  if (response.status === problems.too_large.status) {
+    const detail = 'A proxy in front of the service refused the request because of its size';
+    throw new ProblemError('too_large', { reason: 'proxy_limit', detail });
+  }
+  const detail = `The response from ${url} (status ${response.status}) is not from Letterlock`;
+  throw new ProblemError('unavailable', { reason: 'bad_answer', detail });
+}
+
+function toRefusal(
+  { code, detail, st, limit }: Partial<ProblemDocument>,
+  { headers }: Response,
+): ProblemError | undefined {
+  if (typeof code !== 'string' || !Object.hasOwn(problems, code)) return undefined;
+  const toText = (value: unknown): string | undefined => (typeof value === 'string' ? value.slice(0, 512) : undefined);
+  return new ProblemError(code, {
+    detail: toText(detail),
+    members: { st: toText(st), limit: toText(limit) },
+    retryAfterSeconds: Number(headers.get('Retry-After')) || undefined,
+  });
+}

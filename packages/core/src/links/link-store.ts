@@ -1,0 +1,116 @@
+/**
+ * Reads and changes the records of a link. Nothing is cached, and each change requires that the link's state is still
+ * the one that was read, so any replica can serve any request.
+ * @module
+ */
+import { createIntegrityError, signReceipt, type SigningKey } from '@letterlock/crypto';
+import { clockInDoubtReason, envelope as envelopeForm, ProblemError, type Envelope } from '@letterlock/protocol';
+import { commitChange, retrying, type AuditAct, type AuditedStore, type AuditFacts } from '../audit/index.ts';
+import type { Directory } from '../proof/index.ts';
+import { clockInDoubt, readRecord, type Found } from '../store/index.ts';
+import { decideExpiry, decideRevoke, type LinkChange } from './decide-link.ts';
+import { getEnvelopePath, linkOwners, linkStates, type LinkRecord } from './link-record.ts';
+import { buildChangeWrites } from './link-writes.ts';
+
+export interface LinkParts extends AuditedStore {
+  /** The service's instance key, which signs receipts. */
+  readonly instanceKey: SigningKey;
+  /** The registered identities and the admins. */
+  readonly directory: Pick<Directory, 'find'>;
+}
+
+/** A link's state, and the store revision at which it was read or written. */
+export interface SeenLink {
+  readonly record: LinkRecord;
+  readonly revision: number;
+}
+
+/** One request about a link. */
+export interface LinkTask {
+  readonly id: string;
+  /** Decides what to change, or throws to refuse. It is called again if another request changed the link first. */
+  readonly decide: (record: LinkRecord) => LinkChange | undefined;
+  readonly buildFacts: (act: AuditAct) => AuditFacts;
+}
+
+/** Builds the error for a link that does not exist, or that the caller may not know about. */
+export function createUnknownLinkError(reason: string): ProblemError {
+  return new ProblemError('not_found', {
+    reason,
+    detail: 'The link is unknown: it is incomplete, belongs to someone else, or was deleted after it expired',
+  });
+}
+
+/**
+ * Applies a request to a link, and stores any change together with its audit record.
+ * @throws 'not_found', 'unavailable', and the errors of `task.decide`.
+ */
+export function runLinkTask(parts: LinkParts, task: LinkTask): Promise<SeenLink> {
+  return retrying(async () => {
+    const { value: stored, unchanged } = await findLink(parts, task.id);
+    const record = await showLink(parts, stored);
+    const change = task.decide(record);
+    if (change === undefined) return { record, revision: unchanged.revision };
+    const { isApplied, revision } = await commitChange(parts.store, parts.audit, [task.buildFacts(change.act)], {
+      compare: [unchanged],
+      then: buildChangeWrites(parts.barrier, change),
+    });
+    return isApplied && { record: change.next, revision };
+  });
+}
+
+/**
+ * Applies a request that delivers the link's envelope.
+ * @throws The errors of `runLinkTask`.
+ */
+export function runDeliveryTask(parts: LinkParts, task: LinkTask): Promise<SeenLink & { readonly envelope: Envelope }> {
+  return retrying(async () => {
+    const seen = await runLinkTask(parts, task);
+    const { value: envelope } = await readRecord(parts.store, parts.barrier, getEnvelopePath(task.id), envelopeForm);
+    // A concurrent request may have replaced or deleted the envelope, and the request must then be decided again.
+    if ((await findLink(parts, task.id)).unchanged.revision !== seen.revision) return undefined;
+    if (envelope === undefined) throw createIntegrityError();
+    return { ...seen, envelope };
+  });
+}
+
+/**
+ * Returns the state that callers see. It differs from the stored state if the link has expired but the sweeper has not
+ * stored that yet, or if the owner's key can no longer be trusted with a new secret.
+ * @throws 'unavailable' if the link seems to have expired while the server's clock is unreliable.
+ */
+export async function showLink({ clock, directory }: LinkParts, record: LinkRecord): Promise<LinkRecord> {
+  const now = clock.nowSeconds();
+  const expiry = decideExpiry(record, now);
+  if (expiry !== undefined && clock.certainSeconds() === undefined)
+    throw new ProblemError('unavailable', { reason: clockInDoubtReason, detail: clockInDoubt });
+  if (expiry !== undefined) return expiry.next;
+  if (record.st !== 'WAITING' && record.st !== 'READY') return record;
+  const owner = await directory.find(record.owner);
+  const { kind, enc } = record.descriptor;
+  // An owner replaces an encryption key because it may be stolen, so no new secret may be encrypted to the old key.
+  const isKeyReplaced =
+    kind === 'request' && record.st === 'WAITING' && !isSameKey(owner?.keyset?.enc.jwk ?? {}, enc ?? {});
+  return owner === undefined || isKeyReplaced ? decideRevoke(record, record.at)!.next : record;
+}
+
+/** Checks whether two public keys in JWK form have the same members. */
+export function isSameKey(one: object, other: object): boolean {
+  const members = new Map<string, unknown>(Object.entries(other));
+  const own = Object.entries(one);
+  return own.length === members.size && own.every(([name, value]) => members.get(name) === value);
+}
+
+/** Signs the receipt of a link's secret. Returns undefined if no secret was ever stored for the reader. */
+export function createLinkReceipt(key: SigningKey, { record, revision }: SeenLink, nonce?: string): string | undefined {
+  const { at, content, id, st } = record;
+  if (content === undefined || st === 'WAITING') return undefined;
+  return signReceipt(key, { at, ...content, id, nonce, rev: revision, st: st === 'READY' ? 'STORED' : st });
+}
+
+async function findLink(parts: LinkParts, id: string): Promise<Found<LinkRecord>> {
+  const { value: named } = await linkOwners.read(parts, { id });
+  const { value, unchanged } = named === undefined ? { value: undefined } : await linkStates.read(parts, named);
+  if (value === undefined || unchanged === undefined) throw createUnknownLinkError('absent');
+  return { value, unchanged };
+}
