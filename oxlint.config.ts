@@ -63,7 +63,9 @@ const serverComponents: Readonly<Record<string, Layer>> = {
   config: { modules: [...serverBase, crypto, 'yaml'], folders: ['audit', 'process'] },
   tls: { modules: [...serverBase, crypto], folders: ['config', 'listeners', 'process'], types: ['pino'] },
   etcd: { modules: [...serverBase, 'node:tls', 'etcd3', 'cockatiel'], types: ['pino'] },
-  store: { modules: serverBase, folders: ['etcd', 'process', 'tls'], types: ['config', 'pino'] },
+  // `node:sqlite` is loaded on first use, so it may be imported only for its types.
+  sqlite: { modules: serverBase, types: ['node:sqlite'] },
+  store: { modules: serverBase, folders: ['etcd', 'sqlite', 'process', 'tls'], types: ['config', 'pino'] },
   audit: {
     modules: [...serverBase, 'node:http', 'node:https'],
     folders: ['config', 'process', 'tls'],
@@ -266,7 +268,7 @@ export default defineConfig({
       ],
     }),
     restrictLayer('packages/cli/src/**', { modules: cliModules }),
-    restrictLayer('packages/cli/src/commands/service/{server,dev}.ts', {
+    restrictLayer('packages/cli/src/commands/service/{server,dev,init-server}.ts', {
       modules: [...cliModules, '@letterlock/server/*'],
     }),
     restrictLayer('packages/cli/src/{kubernetes/explain-secrets.ts,new-binding/*.ts,secret-import/*.ts}', {
@@ -274,7 +276,7 @@ export default defineConfig({
     }),
     restrictLayer('packages/cli/src/unsealer/aws-kms.ts', { modules: [...cliModules, '@aws-sdk/client-kms'] }),
     restrictLayer('packages/cli/src/{backup,commands/backup}/*.ts', {
-      modules: [...cliModules, core, '@letterlock/server/etcd-store'],
+      modules: [...cliModules, core, '@letterlock/server/etcd-store', '@letterlock/server/sqlite-store'],
     }),
     restrictLayer('packages/cli/src/pkcs12/*.ts', { modules: [...cliModules, 'node-forge'] }),
     {

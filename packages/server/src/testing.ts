@@ -10,3 +10,4 @@ export { FakeApi } from './kube/testing/fake-api.ts';
 export { kubeContract } from './kube/testing/kube-contract.ts';
 export { exchangeRawHttp, unreadBodyCases } from './testing/unread-body-cases.ts';
 export { findPromtool, Scrapes } from './testing/alert-rules.ts';
+export { createEtcdSettings } from './testing/etcd-settings.ts';

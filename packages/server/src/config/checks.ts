@@ -61,8 +61,11 @@ export function checkSettings(
     refuse('attest.static.keyFile', 'is missing: attest.static.fingerprints requires it');
   if (staticKey !== undefined && fingerprints.length === 0)
     refuse('attest.static.fingerprints', 'is missing: attest.static.keyFile requires it');
-  if (settings.peers.length > 0 && settings.store === 'memory')
-    refuse('peers', 'requires the etcd store: replicas cannot share an in-memory store');
+  if (settings.peers.length > 0 && settings.store !== 'etcd')
+    refuse(
+      'peers',
+      `requires the etcd store: replicas cannot share ${settings.store === 'memory' ? 'an in-memory store' : 'an SQLite file'}`,
+    );
   if (settings.threads > machine.maxThreads)
     refuse(
       'threads',

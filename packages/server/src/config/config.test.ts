@@ -678,7 +678,7 @@ describe('the configuration of the etcd store', () => {
 
   test('refuses both stores in one file', () => {
     const faults = collectFaults({ file: writeWithStore('{memory: {}, etcd: {endpoints: ["https://e:2379"]}}') });
-    expect(faults).toContainEqual({ at: 'store', message: 'expected memory or etcd, not both' });
+    expect(faults).toContainEqual({ at: 'store', message: 'expected only one of memory, sqlite or etcd' });
   });
 
   test('refuses both stores in two sources', () => {

@@ -97,7 +97,12 @@ function compose(settings: SettingValues, ca: RotationTimes, machine: MachineFac
   return {
     ...mapping(''),
     maxAgents: settings.maxAgents ?? computeDefaultMaxAgents(machine.memoryBytes),
-    store: settings.store === 'memory' ? { memory: mapping('store.memory.') } : { etcd: mapping('store.etcd.') },
+    store:
+      settings.store === 'memory'
+        ? { memory: mapping('store.memory.') }
+        : settings.store === 'sqlite'
+          ? { sqlite: mapping('store.sqlite.') }
+          : { etcd: mapping('store.etcd.') },
     listen: mapping('listen.'),
     tls: toTlsFiles(settings['tls.certFile'], settings['tls.keyFile']),
     /** The settings of the web listener, or undefined if it is off. */
@@ -159,9 +164,9 @@ function buildInjectionSettings(
     serviceNamespace: namespace,
     directOrigin: agent.directOrigin ?? `https://letterlock.${namespace}.svc:8443`,
     agentTarget: agent.target ?? `letterlock.${namespace}.svc:9443`,
-    // Give agents the expected fingerprint of the service's signing key (the instance key) only with the etcd store.
+    // Give agents the expected fingerprint of the service's signing key (the instance key) only with a durable store.
     // With the in-memory store, that key changes at each restart, and running pods must accept the new key.
-    instanceKey: settings.store === 'etcd' ? settings.pinnedInstanceKey : undefined,
+    instanceKey: settings.store === 'memory' ? undefined : settings.pinnedInstanceKey,
     image: agent.image,
     ...(agent.release === undefined ? {} : { release: agent.release }),
     imagePullPolicy: agent.imagePullPolicy,

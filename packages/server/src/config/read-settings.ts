@@ -2,7 +2,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { isProblemError, type JcsValue } from '@letterlock/protocol';
 import { ConfigError, type ConfigFault } from './faults.ts';
-import { settings, storeKinds, type Setting, type SettingValues } from './settings.ts';
+import { settings, storeChoices, type Setting, type SettingValues } from './settings.ts';
 import type { Source } from './sources.ts';
 
 /**
@@ -19,8 +19,8 @@ export function readSettings(sources: readonly Source[], faults: ConfigFault[], 
     // are read.
     const store = values['store'];
     if (first === undefined) {
-      if (key === 'store') faults.push({ at: key, message: `is missing: expected ${storeKinds.join(' or ')}` });
-      else if (setting.isRequired === true || (setting.isRequired === 'etcd' && store === 'etcd'))
+      if (key === 'store') faults.push({ at: key, message: `is missing: expected ${storeChoices}` });
+      else if (setting.isRequired === true || (store !== undefined && setting.isRequired === store))
         faults.push({ at: key, message: 'is missing' });
       else if (setting.default !== undefined) values[key] = readValue(setting, setting.default, key, '', faults);
       continue;

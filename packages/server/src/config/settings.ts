@@ -31,8 +31,8 @@ export interface Setting {
   readonly read: readers.SettingReader<unknown>;
   /** The default value, as it would be written in the configuration file. */
   readonly default?: JcsValue;
-  /** Whether the setting is required. `etcd` means that only the etcd store requires it. */
-  readonly isRequired?: true | 'etcd';
+  /** Whether the setting is required. The name of a store means that only that store requires it. */
+  readonly isRequired?: true | 'sqlite' | 'etcd';
   /** The minimum and maximum number of items in a list. */
   readonly minItems?: number;
   readonly maxItems?: number;
@@ -71,7 +71,9 @@ const agentResources = defaultInjectionSettings.resources;
  * The values of the `store` setting in a flag or environment variable. The configuration file uses them as keys
  * instead, as in `store: {memory: {}}`.
  */
-export const storeKinds = ['memory', 'etcd'] as const;
+export const storeKinds = ['memory', 'sqlite', 'etcd'] as const;
+/** The kinds of store, as messages list them. */
+export const storeChoices = 'memory, sqlite or etcd';
 
 export const settings = {
   trustDomain: {
@@ -82,11 +84,17 @@ export const settings = {
   store: {
     read: oneOf(...storeKinds),
     isRequired: true,
-    help: `Where records are stored: ${storeKinds.join(' or ')}. In the file, write a mapping such as \`store: {memory: {}}\`. With memory, a restart loses all data and creates a new installation.`,
+    help: `Where records are stored: ${storeChoices}. In the file, write a mapping such as \`store: {memory: {}}\`. With memory, a restart loses all data and creates a new installation. Use sqlite for one server, and etcd for replicas.`,
   },
   'store.memory.refuseSwap': {
     ...booleanSetting,
     help: "Refuse to start the in-memory store if this process's memory can be, or has been, swapped out to disk.",
+  },
+  'store.sqlite.file': {
+    read: readers.filePath,
+    isRequired: 'sqlite',
+    shortFlag: '--sqlite-file',
+    help: 'SQLite file that holds the data, on a local disk. The server creates the file if it is missing. Only one server can use the file at a time.',
   },
   'store.etcd.endpoints': {
     type: 'list',
@@ -466,12 +474,12 @@ export const settings = {
   'audit.keepFor': {
     read: readers.duration('24h', '87600h'),
     default: '720h',
-    help: 'How long etcd retains audit records. Copies in audit sinks are not affected. The in-memory store instead retains the last 10,000 records, and any records that a sink has not yet received.',
+    help: 'How long a durable store retains audit records. Copies in audit sinks are not affected. The in-memory store instead retains the last 10,000 records, and any records that a sink has not yet received.',
   },
   'backup.maxAge': {
     read: readers.backupAge,
     default: '36h',
-    help: 'Age from which the last good backup counts as too old, for alerts and "kubectl letterlock doctor". Use 0s if you back up etcd by other means.',
+    help: 'Age from which the last good backup counts as too old, for alerts and "kubectl letterlock doctor". Use 0s if you back up the store by other means.',
   },
   'log.level': {
     read: oneOf('debug', 'info', 'warn', 'error', 'silent'),

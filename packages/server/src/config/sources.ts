@@ -4,7 +4,7 @@ import { dirname, resolve } from 'node:path';
 import { isPlainName, findClosestWord, toUtf8, findUnknownVariables } from '@letterlock/protocol';
 import { parseDocument } from 'yaml';
 import { describeUnreadableFile, type ConfigFault } from './faults.ts';
-import { describedSettings, storeKinds, type SettingDescription, type SettingType } from './settings.ts';
+import { describedSettings, storeChoices, storeKinds, type SettingDescription, type SettingType } from './settings.ts';
 
 const fileLimitBytes = 1_048_576;
 
@@ -148,7 +148,7 @@ function collect(mapping: object, prefix: string, values: Values, faults: Config
 }
 
 function chooseStore(name: string, values: Values, faults: ConfigFault[]): void {
-  if (values.has('store')) faults.push({ at: 'store', message: `expected ${storeKinds.join(' or ')}, not both` });
+  if (values.has('store')) faults.push({ at: 'store', message: `expected only one of ${storeChoices}` });
   values.set('store', name);
 }
 

@@ -1,6 +1,6 @@
 /**
- * Opens the configured store, in memory or on etcd, and starts its background tasks. Connections to etcd always use a
- * client certificate.
+ * Opens the configured store, in memory, in an SQLite file or on etcd, and starts its background tasks. Connections to
+ * etcd always use a client certificate.
  * @module
  */
 import type { X509Certificate } from 'node:crypto';
@@ -22,6 +22,7 @@ import { EtcdStore, recordsFolder } from '../etcd/etcd-store.ts';
 import { findOutdated } from '../etcd/etcd-version.ts';
 import { openWatch } from '../etcd/etcd-watch.ts';
 import { probeMembers, readMemberCertificate, type MemberHealth } from '../etcd/member-health.ts';
+import { SqliteStore } from '../sqlite/sqlite-store.ts';
 import { readCaFile, readTlsFiles, TlsFiles } from '../tls/tls-files.ts';
 import { EtcdChanges } from './etcd-changes.ts';
 
@@ -39,17 +40,17 @@ export interface OpenedStore {
    * deleted.
    */
   readonly tombstoneSeconds: number;
-  /** Returns the PEM client certificate for etcd, or undefined for the in-memory store. */
+  /** Returns the PEM client certificate for etcd, or undefined for another store. */
   readonly certificate: () => string | undefined;
-  /** Returns the credentials for etcd, or undefined for the in-memory store. */
+  /** Returns the credentials for etcd, or undefined for another store. */
   readonly credentials: () => EtcdCredentials | undefined;
-  /** Returns the result of the last probe of each etcd member. The list is empty for the in-memory store. */
+  /** Returns the result of the last probe of each etcd member. The list is empty for another store. */
   readonly members: () => readonly MemberHealth[];
   /** Returns the etcd members' certificate that expires first, or undefined if none has been read yet. */
   readonly memberCertificate: () => X509Certificate | undefined;
   /**
-   * Returns the store's size, which is measured every minute. Returns undefined before the first measurement and for a
-   * store without a quota.
+   * Returns the store's size, which is measured periodically. Returns undefined before the first measurement and for
+   * the in-memory store.
    */
   readonly space: () => StoreSpace | undefined;
   /**
@@ -61,7 +62,7 @@ export interface OpenedStore {
   readonly size: () => number | undefined;
   /**
    * Returns all entries of the in-memory store.
-   * @throws TypeError for a durable store, which is read with etcd's own tools.
+   * @throws TypeError for a durable store, which is read with a backup.
    */
   readonly dump: () => Iterable<Entry>;
   /** Checks immediately whether the client certificate files have changed. */
@@ -69,14 +70,15 @@ export interface OpenedStore {
   readonly close: () => Promise<void>;
 }
 
-/** The space usage of the largest etcd member. */
+/** The space usage of the SQLite file, or of the largest etcd member. */
 export interface StoreSpace {
-  /** The size of etcd's database file, to which etcd's quota applies. */
+  /** The size of the database file, to which the quota applies. */
   readonly databaseBytes: number;
-  /** The size that etcd's database file would have after defragmentation. */
+  /** The size that the database file would have after defragmentation. */
   readonly usedBytes: number;
+  /** etcd's quota, or the size at which the SQLite file would fill its disk. */
   readonly quotaBytes: number;
-  /** Whether etcd rejects all writes until space is freed. */
+  /** Whether the store rejects writes until space is freed. */
   readonly isFull: boolean;
 }
 
@@ -93,18 +95,40 @@ export interface OpenStoreOptions {
 type BareStore = Omit<OpenedStore, 'changes'> & Partial<Pick<OpenedStore, 'changes'>>;
 
 const maintainEveryMilliseconds = 60_000;
+/** The longest time for which a deleted record stays in SQLite's -wal file, unless a backup is running. */
+const maintainSqliteEveryMilliseconds = 5000;
 const certificateCheckMilliseconds = 10_000;
 const probeEveryMilliseconds = 5000;
 
 /**
  * Opens the store that the configuration selects.
  * @throws ConfigError if etcd's certificate files are unusable.
+ * @throws StoreFileError if the SQLite file is unusable.
  */
 export function openStore(config: StoreConfig, options: OpenStoreOptions): OpenedStore {
-  const opened = config.etcd === undefined ? openMemory() : openEtcd(config.etcd, options);
+  const opened =
+    config.etcd !== undefined
+      ? openEtcd(config.etcd, options)
+      : config.sqlite !== undefined
+        ? openSqlite(config.sqlite.file, options)
+        : openMemory();
   const store = options.decorate?.(opened.store) ?? opened.store;
   const { changes } = opened;
   return { ...opened, ...(changes === undefined ? announceWrites(store) : { store, changes }) };
+}
+
+/** The members of `OpenedStore` that only etcd needs. */
+const withoutEtcd = {
+  certificate: () => undefined,
+  credentials: () => undefined,
+  members: () => [],
+  memberCertificate: () => undefined,
+  outdated: () => undefined,
+  reopenFiles: () => undefined,
+} satisfies Partial<OpenedStore>;
+
+function refuseDump(): never {
+  throw new TypeError('Cannot dump the store: only the in-memory store supports this');
 }
 
 function openMemory(): BareStore {
@@ -113,16 +137,45 @@ function openMemory(): BareStore {
     store,
     isTransient: true,
     tombstoneSeconds: lifetimes.tombstoneInMemory,
-    certificate: () => undefined,
-    credentials: () => undefined,
-    members: () => [],
-    memberCertificate: () => undefined,
+    ...withoutEtcd,
     space: () => undefined,
-    outdated: () => undefined,
     size: () => store.size,
     dump: () => store.dump(),
-    reopenFiles: () => undefined,
     close: async () => {},
+  };
+}
+
+function openSqlite(file: string, { log }: OpenStoreOptions): BareStore {
+  const store = new SqliteStore({
+    file,
+    role: 'owner',
+    onProblem: (error) => log.error({ error, next: error.next }, 'The SQLite store failed'),
+  });
+  let measured = store.measure();
+  const maintaining = repeat({
+    everyMilliseconds: maintainSqliteEveryMilliseconds,
+    run: async () => {
+      measured = store.measure();
+      store.maintain();
+    },
+    // `onProblem` has logged the cause once, and a full disk must not get a new log line at every run.
+    onError: (error) => log.debug({ error }, 'SQLite maintenance failed'),
+  });
+  return {
+    store,
+    isTransient: false,
+    tombstoneSeconds: lifetimes.tombstoneDurable,
+    ...withoutEtcd,
+    space: () => {
+      const { fileBytes, usedBytes, availableBytes = Infinity } = measured;
+      return { databaseBytes: fileBytes, usedBytes, quotaBytes: fileBytes + availableBytes, isFull: store.isFull };
+    },
+    size: () => undefined,
+    dump: refuseDump,
+    close: async () => {
+      await maintaining();
+      store.close();
+    },
   };
 }
 
@@ -211,9 +264,7 @@ function openEtcd(config: EtcdConfig, { clock, log, ...options }: OpenStoreOptio
     space: () => space,
     outdated: () => findOutdated(store.members),
     size: () => undefined,
-    dump: () => {
-      throw new TypeError('Cannot dump the store: only the in-memory store supports this');
-    },
+    dump: refuseDump,
     reopenFiles: () => following.runNow(),
     close: async () => {
       await Promise.all([maintaining(), probing(), following(), changes.close()]);
