@@ -1,13 +1,17 @@
 /**
- * Connects to an installation's etcd: with the settings of a cluster's Helm release, with a server's configuration
+ * Connects to an installation's store: with the settings of a cluster's Helm release, with a server's configuration
  * file, or with explicit options.
  * @module
  */
+import { existsSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
+import type { CallOptions, Store, StoreSnapshot } from '@letterlock/core';
 import { array, isProblemError, openObject, optional, ProblemError, text } from '@letterlock/protocol';
 import { EtcdStore, type EtcdStoreOptions } from '@letterlock/server/etcd-store';
+import { SqliteStore } from '@letterlock/server/sqlite-store';
 import { parse } from 'yaml';
 import { CommandError, createUsageError } from '../errors/exit-status.ts';
+import { explainStoreFileError } from '../errors/store-file-error.ts';
 import { suggestKubectl } from '../errors/suggested-commands.ts';
 import { readTextFile } from '../files/read-file.ts';
 import { findService, type ClusterService } from '../kubernetes/find-service.ts';
@@ -24,9 +28,9 @@ import { forwardPort } from '../kubernetes/port-forward.ts';
 import type { Context } from '../program/context.ts';
 import type { StoreFlags } from './store-options.ts';
 
-/** An open connection to a member that has a quorum. */
+/** An open SQLite file, or an open connection to an etcd member that has a quorum. */
 export interface ConnectedStore extends Disposable {
-  readonly store: EtcdStore;
+  readonly store: Store & { snapshot(options?: CallOptions): Promise<StoreSnapshot> };
 }
 
 export interface Cluster {
@@ -41,8 +45,14 @@ export interface StoreTarget {
   readonly trustDomain?: string | undefined;
   readonly pinnedFingerprint?: string | undefined;
   readonly cluster?: Cluster;
-  /** @throws CommandError if no member responds. */
-  connect(): Promise<ConnectedStore>;
+  /** True for an SQLite file that does not exist yet. A restore creates the file. */
+  readonly isMissing?: boolean;
+  /**
+   * Opens the store.
+   * @param options - With `isExclusive`, an SQLite file is locked against servers, and is created if it is missing.
+   * @throws CommandError if the file is unusable, or if no member of etcd responds.
+   */
+  connect(options?: { readonly isExclusive: boolean }): Promise<ConnectedStore>;
 }
 
 const setting = optional(text(4096));
@@ -58,6 +68,12 @@ const serverConfiguration = openObject({
       prefix: setting,
     }),
   }),
+});
+
+const sqliteConfiguration = openObject({
+  trustDomain: setting,
+  pinnedInstanceKey: setting,
+  store: openObject({ sqlite: openObject({ file: text(4096) }) }),
 });
 
 interface ServerTemplate {
@@ -84,6 +100,7 @@ const probeTimeoutMilliseconds = 10_000;
 export async function findStore(context: Context, flags: StoreFlags): Promise<StoreTarget> {
   const {
     config,
+    sqliteFile,
     etcdEndpoints,
     etcdCaFile: caFile,
     etcdCertFile: certFile,
@@ -91,13 +108,19 @@ export async function findStore(context: Context, flags: StoreFlags): Promise<St
     etcdPrefix: prefix,
   } = flags;
   const hasEtcdOption = (etcdEndpoints ?? caFile ?? certFile ?? keyFile) !== undefined;
-  const ways = [config !== undefined, hasEtcdOption, (flags.kubeconfig ?? flags.context) !== undefined];
+  const ways = [
+    config !== undefined,
+    sqliteFile !== undefined,
+    hasEtcdOption,
+    (flags.kubeconfig ?? flags.context) !== undefined,
+  ];
   if (ways.filter(Boolean).length > 1)
     throw createUsageError(
       'Cannot choose the store: the options name it in more than one way',
-      'give only one of --config, --etcd-endpoints with its files, and --context or --kubeconfig',
+      'give only one of --config, --sqlite-file, --etcd-endpoints with its files, and --context or --kubeconfig',
     );
   if (config !== undefined) return findInConfigFile(context, config, prefix);
+  if (sqliteFile !== undefined) return findSqliteFile(sqliteFile);
   if (hasEtcdOption)
     return findDirectly(context, { endpoints: etcdEndpoints ?? [], caFile, certFile, keyFile, prefix });
   if (!hasKubeconfig(flags, context.environment) && context.environment['KUBERNETES_SERVICE_HOST'] === undefined)
@@ -138,8 +161,10 @@ const storeProblems: Readonly<Record<string, readonly [found: string, next: stri
   ],
 };
 
-/** Explains a failed call to etcd. Returns any other error unchanged. */
+/** Explains a failed call to the store. Returns any other error unchanged. */
 export function explainStoreError(error: unknown, action: string): unknown {
+  const fileError = explainStoreFileError(error);
+  if (fileError !== undefined) return fileError;
   if (!isProblemError(error) || error.reason?.startsWith('store_') !== true) return error;
   if (error.reason === 'store_call_aborted') return error.cause;
   const [found, next] = storeProblems[error.reason] ?? [
@@ -152,22 +177,40 @@ export function explainStoreError(error: unknown, action: string): unknown {
 /** Reads only the settings that concern the store, because the server may get its other settings from flags. */
 function findInConfigFile(context: Context, file: string, prefix: string | undefined): StoreTarget {
   const yaml = readTextFile(file, maxFileBytes, 'the configuration file');
-  let configuration: ReturnType<typeof serverConfiguration>;
+  let configuration: ReturnType<typeof serverConfiguration | typeof sqliteConfiguration>;
   try {
-    configuration = serverConfiguration(parse(yaml), '');
+    const parsed = parse(yaml);
+    configuration = (parsed.store.sqlite === undefined ? serverConfiguration : sqliteConfiguration)(parsed, '');
   } catch {
     throw createUsageError(
-      `Cannot find the store in ${file}: it is not a server configuration with store.etcd.endpoints`,
-      'only a durable service has backups; if its server gets these settings from flags, give --etcd-endpoints',
+      `Cannot find the store in ${file}: it is not a server configuration with store.etcd.endpoints or store.sqlite.file`,
+      'only a durable service has backups; if its server gets these settings from flags, give --etcd-endpoints or --sqlite-file',
     );
   }
   const { store, trustDomain, pinnedInstanceKey: pinnedFingerprint } = configuration;
+  if ('sqlite' in store)
+    return { ...findSqliteFile(resolve(dirname(file), store.sqlite.file)), trustDomain, pinnedFingerprint };
   const { etcd } = store;
   const [caFile, certFile, keyFile] = [etcd.caFile, etcd.certFile, etcd.keyFile].map(
     (path) => path && resolve(dirname(file), path),
   );
   const target = findDirectly(context, { ...etcd, caFile, certFile, keyFile, prefix: prefix ?? etcd.prefix });
   return { ...target, trustDomain, pinnedFingerprint };
+}
+
+function findSqliteFile(file: string): StoreTarget {
+  return {
+    name: `the store ${file}`,
+    isMissing: !existsSync(file),
+    connect: async (options) => {
+      try {
+        const store = new SqliteStore({ file, role: options?.isExclusive === true ? 'owner' : 'guest' });
+        return { store, [Symbol.dispose]: () => store.close() };
+      } catch (error) {
+        throw explainStoreError(error, 'open the store');
+      }
+    },
+  };
 }
 
 function findDirectly(

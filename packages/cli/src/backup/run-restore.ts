@@ -38,6 +38,7 @@ const stopAdvice = 'stop every server, and run the same command again';
  */
 export async function inspectTarget(context: Context, target: StoreTarget): Promise<TargetContents> {
   if (target.cluster !== undefined && (await isEtcdLost(context, target.cluster))) return { is: 'lost' };
+  if (target.isMissing === true) return { is: 'empty' };
   using connected = await target.connect();
   return await describeStore(connected.store, context).catch((error: unknown) => {
     throw explainStoreError(error, 'read the store');
@@ -74,7 +75,7 @@ export async function runRestore(context: Context, plan: RestorePlan): Promise<R
         ({ retainedVolumes } = await startNewEtcdCluster(kubectl, service.namespace, { onRetained, signal }));
       }
     }
-    using connected = await target.connect();
+    using connected = await target.connect({ isExclusive: true });
     saved = await saveCurrentData(context, connected, plan);
     isUntouched = false;
     output.note(`Restoring ${backup.records} records.`);

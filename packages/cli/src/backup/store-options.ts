@@ -4,7 +4,8 @@ import type { OptionValues } from '../program/command.ts';
 
 export const storeOptions = {
   ...clusterOptions,
-  '--config <file>': 'outside Kubernetes: use the etcd that this server configuration file names',
+  '--config <file>': 'outside Kubernetes: use the SQLite file or the etcd that this server configuration file names',
+  '--sqlite-file <file>': 'use this SQLite store, instead of a cluster or a configuration file',
   '--etcd-endpoints <url...>': 'use the etcd with these members, instead of a cluster or a configuration file',
   '--etcd-ca-file <file>': "with --etcd-endpoints: the CA that signs the members' certificates",
   '--etcd-cert-file <file>': 'with --etcd-endpoints: the client certificate',

@@ -21,10 +21,20 @@ export const doctorCommand = defineCommand({
     'and suggests a fix for each problem. It changes nothing. The exit status is 1 if a check fails, and 0 ' +
     'otherwise.\n\n' +
     'To check an installation in a cluster, use "letterlock kubernetes doctor".',
-  examples: { 'letterlock doctor': 'run all checks for your current profile' },
-  async run(context) {
-    const findings = await context.progress('Checking', diagnose(context));
-    showFindings(context, findings);
+  options: {
+    '--config <file>':
+      "on a server's machine: also check the SQLite store that this server configuration names, its disk and its last backup",
+  },
+  examples: {
+    'letterlock doctor': 'run all checks for your current profile',
+    'letterlock doctor --config letterlock-server/letterlock.yaml': 'also check the store of a single server',
+  },
+  async run(context, { options: { config } }) {
+    const check = async (): Promise<readonly Finding[]> => [
+      ...(config === undefined ? [] : await checkStore(context, config)),
+      ...(await diagnose(context)),
+    ];
+    showFindings(context, await context.progress('Checking', check()));
   },
 });
 
@@ -49,6 +59,19 @@ export async function diagnose(context: Context): Promise<readonly Finding[]> {
     ...(await checkServer(context)),
     ...(await checkReceivingKey(context)),
   ];
+}
+
+async function checkStore(context: Context, configFile: string): Promise<readonly Finding[]> {
+  try {
+    const { loadServerConfig } = await import('./service/server.ts');
+    const { store, pinnedInstanceKey, backup } = await loadServerConfig(context, configFile);
+    if (store.sqlite === undefined) return [warn('store', `not checked, because ${configFile} names no SQLite file`)];
+    const { diagnoseStore } = await import('../backup/diagnose-store.ts');
+    const { file } = store.sqlite;
+    return await diagnoseStore(context, { file, pinnedInstanceKey, maxBackupAgeSeconds: backup.maxAgeSeconds });
+  } catch (error) {
+    return [toFailedFinding('store', error)];
+  }
 }
 
 function checkNode(): Finding {

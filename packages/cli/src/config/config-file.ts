@@ -24,7 +24,8 @@ export interface ConfigFile {
   readonly profiles: Readonly<Record<string, Profile>>;
 }
 
-const limitBytes = 65_536;
+/** The size limit of config.yaml. */
+export const maxConfigBytes = 65_536;
 const topKeys = ['profile', 'profiles'] as const;
 const profileKeys = ['address', 'dial', 'key', 'identity'] as const;
 /** The profile fields whose value may be either a string or a list of strings. */
@@ -45,7 +46,7 @@ const hints = [
  */
 export async function readConfigFile(path: string): Promise<ConfigFile> {
   if (!existsSync(path)) return { profiles: {} };
-  const text = readTextFile(path, limitBytes, 'the configuration');
+  const text = readTextFile(path, maxConfigBytes, 'the configuration');
   const { parseDocument } = await import('./parse-yaml.ts');
   // `toPlain` refuses all YAML aliases, because they let a short document expand to gigabytes.
   const document = parseDocument(text, { uniqueKeys: true, prettyErrors: false });

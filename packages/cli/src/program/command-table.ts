@@ -306,8 +306,12 @@ const commandTable: CommandTable = {
   },
   'Initialising and unsealing:': {
     init: {
-      summary: 'Initialise a new service that stores its data in etcd',
+      summary: 'Initialise a new service that stores its data in etcd or SQLite',
       load: async () => (await import('../commands/admin/init.ts')).initCommand,
+    },
+    'init server': {
+      summary: 'Set up a durable server for one machine, with its data in SQLite',
+      load: async () => (await import('../commands/service/init-server.ts')).initServerCommand,
     },
     'init admin': {
       summary: 'Create the key and the certificate of an admin',

@@ -36,7 +36,8 @@ const cardExample = 'pkcs11:token=alice;object=admin?module-path=/usr/lib/x86_64
 
 export const initCommand = defineCommand({
   description:
-    'Run this once, after you first start a service that stores its data in etcd. The service creates its master ' +
+    'Run this once, after you first start a service that stores its data in etcd or SQLite. For a single server, ' +
+    '"letterlock init server" does the whole setup instead.\n\nThe service creates its master ' +
     'key and splits it into one share for each admin. Your key must belong to one of the admin certificates in ' +
     "the server's configuration. A transient (in-memory) service initialises itself.\n\n" +
     "Without an address, the command reaches a server pod through kubectl, and reads the pod's boot fingerprint " +

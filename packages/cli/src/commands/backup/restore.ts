@@ -29,7 +29,8 @@ export const restoreCommand = defineCommand({
     'holds now, replaces that data, and starts the servers. Admins then unseal the service with --restored.\n\n' +
     'No server opens a store whose restore was interrupted. Run the same command again to finish it.\n\n' +
     "By default, the command uses the installation in kubectl's cluster. On a new cluster, install the chart first, " +
-    'and do not initialise it. With --config or --etcd-endpoints, you stop and start the servers yourself.',
+    'and do not initialise it. With --config, --sqlite-file or --etcd-endpoints, you stop and start the servers yourself. ' +
+    'A backup of an SQLite store can be restored into etcd, and a backup of etcd into an SQLite file.',
   arguments: { '<file>': 'the backup file' },
   options: {
     '--sha256 <hash>': 'require the hash that "letterlock backup" printed, which rules out a forged file',

@@ -1,8 +1,10 @@
 /** `letterlock server`: runs a server in this process until a signal stops it. @module */
 import { isProblemError } from '@letterlock/protocol';
+import type { Config } from '@letterlock/server/config';
 import type { RunningServer } from '@letterlock/server/main';
 import type { Context } from '../../program/context.ts';
 import { CommandError, createUsageError } from '../../errors/exit-status.ts';
+import { explainStoreFileError } from '../../errors/store-file-error.ts';
 import { defineCommand } from '../../program/command.ts';
 
 export const serverCommand = defineCommand({
@@ -15,7 +17,8 @@ export const serverCommand = defineCommand({
   isPassThrough: true,
   details: describeSettings,
   examples: {
-    'letterlock server --config letterlock.yaml': 'run with a configuration file',
+    'letterlock server --config letterlock.yaml':
+      'run with a configuration file, such as one from "letterlock init server"',
     'letterlock server --trust-domain demo.example --store memory --init-certificates alice.crt,bob.crt,carol.crt':
       'run an in-memory service on https://localhost:8443, with certificates from "letterlock init admin"',
   },
@@ -75,6 +78,15 @@ function printServerSummary(context: Context, server: RunningServer, trustDomain
     ['fingerprint', server.fingerprint ?? 'none before "letterlock init"'],
     ['boot', server.bootFingerprint],
   ]);
+}
+
+/**
+ * Loads a server's configuration from a file and the environment.
+ * @throws A usage error that lists every problem.
+ */
+export async function loadServerConfig({ environment }: Context, file: string): Promise<Config> {
+  const { loadConfig } = await import('@letterlock/server/config');
+  return withStartAdvice(() => loadConfig({ file, environment }));
 }
 
 /** Lists the environment variables that the server reads, so that other commands do not report them as unknown. */
@@ -187,7 +199,7 @@ export function explainStartFailure(error: unknown): unknown {
       error,
     );
   }
-  return explainStoreFailure(error) ?? error;
+  return explainStoreFileError(error) ?? explainStoreFailure(error) ?? error;
 }
 
 /** Advice for etcd errors, matched against the message from etcd, gRPC, OpenSSL or Node. The first match wins. */

@@ -1,0 +1,158 @@
+/** Sets up a single server, and runs the commands of its operator in this process. @module */
+import { existsSync, mkdirSync, readdirSync, readFileSync, truncateSync, writeFileSync } from 'node:fs';
+import { afterEach, beforeEach, expect, jest, test } from '@jest/globals';
+import { loadConfig } from '@letterlock/server/config';
+import { startServer, type RunningServer } from '@letterlock/server/main';
+import { buildMilliseconds, createEtcdSettings, EtcdServer } from '@letterlock/server/testing';
+import { readConfigFile } from '../../config/config-file.ts';
+import { resolveSettings, type GlobalOptions } from '../../config/settings.ts';
+import { toExitReport } from '../../errors/exit-status.ts';
+import { buildProgram } from '../../program/build-program.ts';
+import { openLocalFiles, type Context } from '../../program/context.ts';
+import { Output } from '../../terminal/output.ts';
+import { freePort } from '../../testing/relay.ts';
+import { createHome, type Home } from '../../testing/run-cli.ts';
+import { explainStartFailure } from './server.ts';
+
+jest.setTimeout(buildMilliseconds);
+
+let home: Home;
+let port: number;
+let server: RunningServer | undefined;
+beforeEach(async () => {
+  [home, port] = [createHome(), await freePort()];
+});
+afterEach(async () => {
+  await server?.close();
+  home[Symbol.dispose]();
+});
+
+/** Runs a command, and returns its exit status followed by everything that it printed. `~/` is the home folder. */
+async function run(line: string, input = ''): Promise<string> {
+  const words = line.split(' ').map((word) => word.replace(/^~\//, `${home.folder}/`));
+  const folder = home.path('config');
+  let text = '';
+  const write = (more: string): void => void (text += more);
+  const program = await buildProgram(new Set(words), async (command, parser) => {
+    const context = {
+      ...openLocalFiles({ config: folder, state: folder }),
+      output: new Output({ isJson: false, isQuiet: false, write, writeNote: write }),
+      terminal: { isInteractive: false, write },
+      input: [Buffer.from(input)],
+      environment: {},
+      signal: new AbortController().signal,
+      now: () => Math.floor(Date.now() / 1000),
+      settings: async () =>
+        resolveSettings(
+          parser.optsWithGlobals<GlobalOptions>(),
+          {},
+          await readConfigFile(`${folder}/config.yaml`),
+          folder,
+        ),
+      progress: (_: string, work: Promise<unknown>) => work,
+    };
+    await command.run(context as unknown as Context, { arguments: parser.args, options: parser.opts() });
+  });
+  try {
+    await program.parseAsync(words, { from: 'user' });
+    return `${process.exitCode ?? 0} ${text}`;
+  } catch (error) {
+    const { status, line: message } = toExitReport(error);
+    return `${status} ${text}${message}`;
+  } finally {
+    process.exitCode = undefined;
+  }
+}
+
+async function expectSuccess(line: string, input?: string): Promise<string> {
+  const outcome = await run(line, input);
+  expect(outcome).toMatch(/^0 /);
+  return outcome;
+}
+
+const setUp = (more = ''): Promise<string> => run(`init server --name anna --port ${port} --folder ~/server${more}`);
+const config = '--config ~/server/letterlock.yaml';
+
+function start(flags: Readonly<Record<string, string>> = {}, file = 'server/letterlock.yaml'): Promise<RunningServer> {
+  return startServer(
+    loadConfig({ file: home.path(file), flags: { 'listen-health': 'none', 'log-level': 'silent', ...flags } }),
+  );
+}
+
+async function explainRefusedStart(): Promise<string> {
+  const { status, line } = toExitReport(explainStartFailure(await start().catch((error: unknown) => error)));
+  return `${status} ${line}`;
+}
+
+test('a backup moves the data of a running single server to etcd, and back to a new SQLite file', async () => {
+  expect(await setUp()).toMatch(/^0 /);
+  server = await start();
+  await expectSuccess('unseal --profile admin');
+  await expectSuccess('secret write team/first', 'one');
+  expect(await explainRefusedStart()).toMatch(/^7 .*another server or a restore is using it/);
+  expect(await run(`doctor ${config}`)).toMatch(/^0 ok +store: .* is intact[^]*warn +backup: .* never been backed up/);
+  await expectSuccess('key generate --out ~/backup.key');
+  await expectSuccess(`backup ${config} --to ~/backup.key --out ~/a.backup`);
+  expect(await run(`doctor ${config}`)).toMatch(/ok +backup: the last backup is from/);
+  const restore = 'restore --key ~/backup.key --yes --save-to ~/saved.backup';
+  expect(await run(`${restore} ~/a.backup ${config}`)).toMatch(/^7 [^]*another server or a restore is using it/);
+  await server.close();
+
+  await using cleanup = new AsyncDisposableStack();
+  const etcd = cleanup.adopt(await EtcdServer.start(), (each) => each.close());
+  const { flags } = cleanup.use(createEtcdSettings([etcd]));
+  const inEtcd = Object.entries(flags).flatMap(([name, value]) => (name === 'store' ? [] : [`--${name}`, value]));
+  await expectSuccess(`${restore} ~/a.backup ${inEtcd.join(' ')}`);
+  const yaml = readFileSync(home.path('server/letterlock.yaml'), 'utf8');
+  writeFileSync(home.path('server/etcd.yaml'), yaml.replace(/^store:\n(?: .*\n)+/m, ''));
+  server = await start(flags, 'server/etcd.yaml');
+  await expectSuccess('unseal --restored --profile admin');
+  await expectSuccess('secret write team/second', 'two');
+  await expectSuccess(`backup ${inEtcd.join(' ')} --to ~/backup.key --out ~/b.backup`);
+  await server.close();
+
+  await expectSuccess(`${restore} ~/b.backup --sqlite-file ~/new.db --dry-run`);
+  expect(existsSync(home.path('new.db'))).toBe(false);
+  await expectSuccess(`${restore} ~/b.backup --sqlite-file ~/new.db`);
+  server = await start({ 'sqlite-file': home.path('new.db') });
+  await expectSuccess('unseal --restored --profile admin');
+  for (const name of ['first', 'second']) await expectSuccess(`secret read team/${name} --out ~/${name}`);
+  expect(['first', 'second'].map((name) => readFileSync(home.path(name), 'utf8'))).toEqual(['one', 'two']);
+});
+
+test('the server, doctor and backup name a damaged store, and a second setup does not replace it', async () => {
+  await setUp();
+  truncateSync(home.path('server/letterlock.db'), 8192);
+  await expectSuccess('key generate --out ~/backup.key');
+  expect(await explainRefusedStart()).toMatch(/^8 .*letterlock.db: it is damaged; move the file/);
+  expect(await run(`doctor ${config}`)).toMatch(/^1 FAIL +store: .*it is damaged/);
+  expect(await run(`backup ${config} --to ~/backup.key --out ~/a.backup`)).toMatch(/^8 .*it is damaged/);
+  expect(await setUp()).toMatch(/^2 .*letterlock.yaml exists/);
+  expect(await setUp('2')).toMatch(/^2 .*another service is pinned/);
+  expect(readFileSync(home.path('server/letterlock.db'))).toHaveLength(8192);
+});
+
+test('a setup for a named host listens on all addresses, and keeps the existing profiles and comments', async () => {
+  mkdirSync(home.path('config'));
+  const before = '# Mine\nprofiles:\n  default:\n    address: https://other.example\n';
+  writeFileSync(home.path('config/config.yaml'), before);
+  expect(await setUp(' --host Secrets.example')).toContain('letterlock unseal --profile secrets.example-admin');
+  expect(readFileSync(home.path('config/config.yaml'), 'utf8')).toContain(`${before}  secrets.example:\n`);
+  expect(loadConfig({ file: home.path('server/letterlock.yaml') })).toMatchObject({
+    listen: { direct: { port } },
+    publicOrigins: [`https://secrets.example:${port}`],
+  });
+  expect(readFileSync(home.path('server/letterlock.yaml'), 'utf8')).toContain(`direct: :${port}`);
+});
+
+test.each([
+  [' --host https://secrets.example', 'Cannot use --host'],
+  [' --port 0', 'Cannot use --port'],
+  [' --path a//b', 'Cannot use the path'],
+  [' --name ../anna', 'Cannot use --name'],
+  [' --trust-domain Not/valid', 'trustDomain: expected a trust domain'],
+])('a setup with%s is refused, and leaves no file', async (more, message) => {
+  expect(await setUp(more)).toMatch(new RegExp(`^2 .*${message}`));
+  const entries = readdirSync(home.folder, { recursive: true, withFileTypes: true });
+  expect(entries.filter((entry) => entry.isFile())).toEqual([]);
+});
