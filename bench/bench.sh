@@ -1,6 +1,6 @@
 #!/bin/sh
-# Benchmarks one-time secrets at several sizes and concurrency levels, in memory and on etcd. A cycle stores (wraps),
-# opens and acknowledges one secret. Arguments are passed to the load generator, bench/loadgen.
+# Benchmarks one-time secrets at several sizes and concurrency levels, in memory, on SQLite and on etcd. A cycle stores
+# (wraps), opens and acknowledges one secret. Arguments are passed to the load generator, bench/loadgen.
 #
 # Run everything, which takes about six minutes in memory and five on etcd with 1, 2 and 3 replicas:
 #   bench/bench.sh
@@ -25,5 +25,5 @@ if [ $# -gt 0 ]; then
   run "$@"
 else
   run -modes cycle,wrap,open
-  run -stores etcd,etcd-tmpfs -replicas 1,2,3 -concurrency 16
+  run -stores sqlite,etcd,etcd-tmpfs -replicas 1,2,3 -concurrency 16
 fi

@@ -1,6 +1,6 @@
 #!/bin/sh
 # Compares Letterlock with OpenBao, and with the previous release, in alternating runs. The parts are:
-#   cycles     one-time secrets against response wrapping, in memory and then with fsync on the same disk (etcd and Raft)
+#   cycles     one-time secrets against response wrapping, in memory and then with fsync (SQLite, etcd and Raft)
 #   reads      reading a stored secret against the KV engine, with the same stores
 #   commands   the installed `letterlock secret read` against `bao kv get`; this rebuilds dist/package
 #   baseline   one-time secrets against the release in baseline.sh
@@ -9,7 +9,7 @@
 #   bench/peers.sh reads -repeat 5       one part
 #   BAO_VERSIONS=2.6.2 bench/peers.sh    compare with only one version of OpenBao
 #   BAO=/path/to/bao bench/peers.sh      compare with your own build of OpenBao
-#   bench/peers.sh -stores etcd -bao-storages raft -concurrency 16 -repeat 3    one run of the load generator
+#   bench/peers.sh -stores sqlite,etcd -bao-storages raft -concurrency 16 -repeat 3    one run of the load generator
 set -eu
 here=$(cd "$(dirname "$0")" && pwd)
 . "$here/common.sh"
@@ -76,11 +76,11 @@ for part in $parts; do
     custom) run "$@" ;;
     cycles)
       run -concurrency 1,16 -repeat 3 "$@"
-      run -stores etcd -bao-storages raft -concurrency 16 -repeat 3 "$@"
+      run -stores sqlite,etcd -bao-storages raft -concurrency 16 -repeat 3 "$@"
       ;;
     reads)
       run -modes read -sizes 1024 -concurrency 1,16 -repeat 3 -span 2s -warmup 1s "$@"
-      run -modes read -sizes 1024 -stores etcd -bao-storages raft -concurrency 16 -repeat 3 -span 2s -warmup 1s "$@"
+      run -modes read -sizes 1024 -stores sqlite,etcd -bao-storages raft -concurrency 16 -repeat 3 -span 2s -warmup 1s "$@"
       ;;
     commands) run -commands "$BENCH_COMMANDS" "$@" ;;
     baseline) run -bao '' -before "$previous" -stores memory,etcd -sizes 1024 -concurrency 16 -repeat 4 -span 2s -warmup 1s "$@" ;;

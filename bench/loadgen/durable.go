@@ -23,6 +23,7 @@ const (
 	memoryStore = "memory"     // the server's own memory
 	diskStore   = "etcd"       // etcd, which syncs every commit to disk
 	tmpfsStore  = "etcd-tmpfs" // the same etcd and settings on an in-memory file system
+	sqliteStore = "sqlite"     // one SQLite file, which the server syncs at every commit
 	etcdQuota   = 8 << 30      // in bytes; a million wraps do not fit into etcd's default of 2 GiB
 	adminNames  = "one,two"    // either admin can unseal alone
 )
