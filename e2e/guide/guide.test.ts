@@ -22,15 +22,19 @@ const durableSetup = {
   headings: ['Start etcd', 'Start and initialise'],
 };
 /**
- * The pages that start their own service. `after` names the sections of another page that must run first. All pages use
- * the default ports, so their tests cannot run concurrently.
+ * The pages that start their own service. `after` names another page, or sections of it, that must run first. All pages
+ * use the default ports, so their tests cannot run concurrently.
  */
-const pages: readonly { readonly page: string; readonly after?: typeof durableSetup }[] = [
+const pages: readonly {
+  readonly page: string;
+  readonly after?: { readonly page: string; readonly headings?: readonly string[] };
+}[] = [
   { page: 'README.md' },
   { page: 'docs/how-to/smart-cards.md' },
   { page: 'docs/how-to/audit-log.md' },
   { page: 'docs/how-to/run-without-kubernetes.md' },
   { page: 'docs/how-to/backup-and-restore.md', after: durableSetup },
+  { page: 'docs/how-to/operate-a-single-server.md', after: { page: 'docs/tutorials/run-a-team-server.md' } },
 ];
 /** The timeout for building etcd. The first build takes a minute or two, and later runs use the cached result. */
 const etcdMilliseconds = 420_000;
@@ -119,7 +123,9 @@ describe('documentation', () => {
       const pageBlocks = readBlocks(page);
       expect(pageBlocks.length).toBeGreaterThan(1);
       const before =
-        after === undefined ? [] : readBlocks(after.page).filter((each) => after.headings.includes(each.heading));
+        after === undefined
+          ? []
+          : readBlocks(after.page).filter((each) => after.headings?.includes(each.heading) ?? true);
       expect(before.length > 0).toBe(after !== undefined);
       expectToRun([...before, ...pageBlocks]);
     },

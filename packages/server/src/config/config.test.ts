@@ -681,6 +681,18 @@ describe('the configuration of the etcd store', () => {
     expect(faults).toContainEqual({ at: 'store', message: 'expected only one of memory, sqlite or etcd' });
   });
 
+  test('resolves the SQLite file against the configuration file, and refuses it without a path or with peers', () => {
+    const path = writeWithStore('{sqlite: {file: data.db}}');
+    expect(loadConfig({ file: path }).store).toEqual({ sqlite: { file: join(path, '../data.db') } });
+    expect(collectFaults({ file: path, flags: { peers: 'other:9443' } })).toContainEqual({
+      at: 'peers',
+      message: 'requires the etcd store: replicas cannot share an SQLite file',
+    });
+    expect(collectFaults({ file: writeWithStore('{sqlite: {}}') })).toEqual([
+      { at: 'store.sqlite.file', message: 'is missing' },
+    ]);
+  });
+
   test('refuses both stores in two sources', () => {
     const faults = collectFaults({ file: writeWithStore('{memory: {refuseSwap: true}}'), flags: etcdFlags });
     expect(faults).toContainEqual({ at: 'store.memory.refuseSwap', message: expect.stringContaining('not both') });

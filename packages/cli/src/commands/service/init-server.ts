@@ -202,7 +202,7 @@ async function initialise(
       settings: async () => resolveSettings(options, {}, { profiles: {} }, context.folders.config),
     };
     const initOptions = { certificates: [given.certificateFile], boot: server.bootFingerprint };
-    await initCommand.run(own, { arguments: [], options: initOptions as never });
+    await initCommand.run(own, { arguments: [], options: initOptions });
     await shareCheckCommand.run(own, { arguments: [], options: {} });
     return server.fingerprint!;
   } finally {
