@@ -26,6 +26,7 @@ import type {
   ReadSecretOptions,
   SecretReadersOptions,
   ShareSecretOptions,
+  UnshareSecretOptions,
   UpdateSecretOptions,
   WriteSecretOptions,
 } from './secrets/secrets.ts';
@@ -151,6 +152,14 @@ export const methods = {
   shareSecret: {
     path,
     options: options<ShareSecretOptions>({ ...callMembers, with: kinds.readers, isWriterAllowed: optional(decision) }),
+  },
+  unshareSecret: {
+    path,
+    options: options<UnshareSecretOptions>({
+      ...callMembers,
+      with: kinds.identityIds,
+      isWriterAllowed: optional(decision),
+    }),
   },
   enrol: { token, options: optional(options<EnrolOptions>({ ...callMembers, onSending: nullable(callback) })) },
   bindingKey: { binding: options(bindingMembers), options: callOptions },

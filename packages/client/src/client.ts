@@ -390,6 +390,19 @@ export class LetterlockClient implements Disposable {
   }
 
   /**
+   * Removes readers from a secret. Reads the latest version, and writes the same content as the next version, encrypted
+   * to the other readers. The removed readers may know the content, and older versions stay encrypted to them.
+   * @returns The stored version, or undefined if none of `options.with` is a reader of the latest version.
+   * @throws RangeError if no reader would be left, and the errors of `readSecret` and `writeSecret`.
+   */
+  async unshareSecret(
+    path: string,
+    options: secrets.UnshareSecretOptions,
+  ): Promise<secrets.RewrittenSecret | undefined> {
+    return this.#secrets.unshare(path, options, new Deadline(options));
+  }
+
+  /**
    * Enrols this identity as a pod's agent, and returns the agent's certificate. An identity may enrol again for the
    * same pod.
    * @param token - The pod's ServiceAccount token, with the audience `letterlock-enrol:<trust domain>`.

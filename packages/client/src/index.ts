@@ -95,6 +95,7 @@ export type {
   SecretReadersOptions,
   SecretVersion,
   ShareSecretOptions,
+  UnshareSecretOptions,
   UpdateSecretOptions,
   VersionMemory,
   WriteSecretOptions,

@@ -112,6 +112,11 @@ export interface ShareSecretOptions extends CallOptions {
   readonly isWriterAllowed?: ((writerId: string) => boolean) | undefined;
 }
 
+export interface UnshareSecretOptions extends Omit<ShareSecretOptions, 'with'> {
+  /** The ids of the readers to remove. They may be revoked. */
+  readonly with: readonly string[];
+}
+
 export class SecretCalls {
   readonly #session: Session;
   readonly #identities: KeysetCache;
@@ -254,6 +259,20 @@ export class SecretCalls {
     return this.#storeNext(path, deadline, () => this.#shareLatest(path, options, deadline));
   }
 
+  /** Removes readers from a secret, and returns undefined if none of them is a reader of the latest version. */
+  async unshare(path: string, options: UnshareSecretOptions, deadline: Deadline): Promise<RewrittenSecret | undefined> {
+    const { isWriterAllowed } = options;
+    return this.#storeNext(path, deadline, async () => {
+      using current = await this.read(path, { isWriterAllowed }, deadline);
+      const { readers } = getReadersFromHeader(current.header);
+      const others = readers.filter((id) => !options.with.includes(id));
+      if (others.length === readers.length) return undefined;
+      const { remaining, dropped } = await this.#withoutRevoked(others, deadline);
+      if (remaining.length === 0) throw new RangeError('Cannot unshare: the secret would have no reader left');
+      return { ...(await this.#storeCopy(current, remaining, deadline)), dropped };
+    });
+  }
+
   #storeNext<T>(path: string, deadline: Deadline, store: (ver: number) => Promise<T>): Promise<T> {
     return this.#next.store(path, () => this.#seen.get(path), deadline, store);
   }
@@ -261,8 +280,7 @@ export class SecretCalls {
   async #shareLatest(path: string, options: ShareSecretOptions, deadline: Deadline): Promise<RewrittenSecret> {
     const { isWriterAllowed } = options;
     using current = await this.read(path, { isWriterAllowed }, deadline);
-    const { header, content, name, type, ver } = current;
-    const { remaining, dropped } = await this.#withoutRevoked(getReadersFromHeader(header).readers, deadline);
+    const { remaining, dropped } = await this.#withoutRevoked(getReadersFromHeader(current.header).readers, deadline);
     // A revoked identity that the caller names explicitly stays in the list, so that the write fails instead of
     // silently leaving the identity out.
     const readers = new Map<string, string | Keyset>(remaining.map((keyset) => [keyset.id, keyset]));
@@ -270,10 +288,16 @@ export class SecretCalls {
       const id = typeof reader === 'string' ? reader : reader.id;
       if (!readers.has(id)) readers.set(id, reader);
     }
-    // The new version retains the expiry time that the original writer chose.
-    const expiry = () => header.exp;
-    const to = [...readers.values()];
-    return { ...(await this.#store({ path, content, name, type, to, ver: ver + 1, expiry }, deadline)), dropped };
+    return { ...(await this.#storeCopy(current, [...readers.values()], deadline)), dropped };
+  }
+
+  /** Stores a version's content as the next version, with the expiry time that the original writer chose. */
+  #storeCopy(current: ReadSecret, to: WriteSecretOptions['to'], deadline: Deadline): Promise<WrittenSecret> {
+    const { header, content, name, type, ver } = current;
+    return this.#store(
+      { path: header.path, content, name, type, to, ver: ver + 1, expiry: () => header.exp },
+      deadline,
+    );
   }
 
   /**
