@@ -200,7 +200,7 @@ describe('letterlock secret write --binding', () => {
     { line: `${place} --generate a:32 --expires 3d`, message: '--expires cannot be used with --binding' },
     { line: `${place} --generate a:32 --key-held-by Keeper`, message: 'expected one of Service, Pod, Reader' },
     { line: `${place} --generate a:32 --key-held-by Service --to bob`, message: '--to cannot be combined with' },
-    { line: 'team/db --generate a:32', message: '--generate cannot be used with a path' },
+    { line: 'team/db --key-held-by Pod', message: '--key-held-by cannot be used with a path' },
     { line: `${place} --generate a:32 --without-template`, message: '--without-template needs --wait-for-pods' },
   ])('refuses $line', async ({ line, message, input = '' }) => {
     const { status, stderr } = await run(`${line} --key writer.key`, input);

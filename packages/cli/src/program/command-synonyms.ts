@@ -37,6 +37,8 @@ const synonymsByCommand: Readonly<Record<string, string>> = {
   'secret destroy': 'destroy delete del rm remove erase purge unset kv-delete kv-destroy kv-rm',
   'secret remove': 'secret-delete secret-del secret-rm secret-rmdir secret-erase secret-purge',
   'secret share': 'secret-grant secret-allow',
+  'secret import': 'secret-migrate secret-load kv-import',
+  'secret export': 'dump secret-dump kv-export',
   secret: 'secrets kv',
   wrap: 'encrypt enc send seal-for wrapping',
   open: 'unwrap redeem receive claim unpack',
@@ -45,7 +47,7 @@ const synonymsByCommand: Readonly<Record<string, string>> = {
   'key generate':
     'keygen genkey gen-key generate generate-key full-generate-key quick-generate-key key-gen key-new key-create key-make key-add key-init',
   'key import': 'key-load',
-  'import secret': 'migrate secret-import secret-migrate',
+  'import secret': 'migrate',
   'key show':
     'whoami id fingerprint export pubkey public-key list-keys key-get key-list key-ls key-export key-id key-view key-read',
   'identity register': 'register enroll enrol join identity-add identity-create identity-new identity-put',

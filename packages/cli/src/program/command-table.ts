@@ -80,7 +80,7 @@ const commandTable: CommandTable = {
       load: async () => (await import('../commands/secrets/secret.ts')).secretVersionsCommand,
     },
     'secret update': {
-      summary: 'Set or remove single keys of a SecretBinding’s secret',
+      summary: 'Set or remove single keys of a secret',
       load: async () => (await import('../commands/secrets/secret-change.ts')).secretUpdateCommand,
     },
     'secret rollback': {
@@ -100,8 +100,20 @@ const commandTable: CommandTable = {
       load: async () => (await import('../commands/secrets/secret-remove.ts')).secretRemoveCommand,
     },
     'secret share': {
-      summary: 'Add readers to a secret that you can read',
-      load: async () => (await import('../commands/secrets/secret.ts')).secretShareCommand,
+      summary: 'Add readers to a secret or a folder',
+      load: async () => (await import('../commands/secrets/secret-share.ts')).secretShareCommand,
+    },
+    'secret unshare': {
+      summary: 'Remove readers from a secret or a folder, and list the secrets to rotate',
+      load: async () => (await import('../commands/secrets/secret-share.ts')).secretUnshareCommand,
+    },
+    'secret import': {
+      summary: 'Import secrets from a dotenv, JSON or YAML file, or from Vault or OpenBao',
+      load: async () => (await import('../commands/secrets/secret-import.ts')).secretImportCommand,
+    },
+    'secret export': {
+      summary: 'Write the secrets that you can read to a file',
+      load: async () => (await import('../commands/secrets/secret-export.ts')).secretExportCommand,
     },
     'binding retained': {
       summary: 'List the values that are retained from deleted bindings',

@@ -35,15 +35,29 @@ const escapes: Readonly<Record<string, string>> = { n: '\n', r: '\r', '"': '"' }
  */
 const disputedEscape = /^[\\$abftv0]$/;
 
+/** What a command advises for content that is not an env file. */
+export interface EnvFileAdvice {
+  readonly forOneValue: string;
+  readonly forBinary: string;
+}
+
 /**
  * Returns the entries of an env file in their order.
  * @param path - The path of the secret, for messages.
+ * @param advice - Default: the advice of `letterlock run`.
  * @throws CommandError if a line is ambiguous or cannot become a variable.
  */
-export function parseEnvFile(content: Uint8Array, path: string): EnvFileEntry[] {
-  const lines = decodeLines(content, path);
+export function parseEnvFile(
+  content: Uint8Array,
+  path: string,
+  advice: EnvFileAdvice = {
+    forOneValue: `give it as --secret NAME=${path}`,
+    forBinary: `give binary content with --file NAME=${path}`,
+  },
+): EnvFileEntry[] {
+  const lines = decodeLines(content, path, advice);
   const entries = new Map<string, EnvFileEntry>();
-  const wholeSecret = `if the secret is one value, give it as --secret NAME=${path}`;
+  const wholeSecret = `if the secret is one value, ${advice.forOneValue}`;
   for (let index = 0; index < lines.length; index += 1) {
     const line = index + 1;
     const refuse = (cause: string, next: string): CommandError => refuseLine(path, line, cause, next);
@@ -75,7 +89,7 @@ export function parseEnvFile(content: Uint8Array, path: string): EnvFileEntry[] 
   return [...entries.values()];
 }
 
-function decodeLines(content: Uint8Array, path: string): string[] {
+function decodeLines(content: Uint8Array, path: string, advice: EnvFileAdvice): string[] {
   const bytes = toUtf8(content);
   const lines = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)
     .toString('latin1')
@@ -83,7 +97,7 @@ function decodeLines(content: Uint8Array, path: string): string[] {
   if (bytes.buffer !== content.buffer) bytes.fill(0);
   return lines.map((text, index) => {
     const line = Buffer.from(text, 'latin1');
-    const next = `save the env file as UTF-8, or give binary content with --file NAME=${path}`;
+    const next = `save the env file as UTF-8, or ${advice.forBinary}`;
     if (line.includes(0))
       throw refuseLine(path, index + 1, 'has a NUL byte, which an environment variable cannot hold', next);
     // Invalid UTF-8 is allowed in a comment, but not in a value. A line that starts with `#` may turn out to be inside

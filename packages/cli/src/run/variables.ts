@@ -4,6 +4,7 @@
  * @module
  */
 import { isUtf8 } from 'node:buffer';
+import type { SecretBytes } from '@letterlock/client';
 import { isPlainName } from '@letterlock/protocol';
 import { createUsageError } from '../errors/exit-status.ts';
 import { formatSafeName } from '../errors/displayable-values.ts';
@@ -40,12 +41,7 @@ export class Variables {
     for (const { name, value, line, hasBackticks } of entries) {
       if (this.#only?.has(name) === false) continue;
       const source = `line ${line} of ${path}`;
-      if (this.#only === undefined && canRunCode(name, value)) {
-        throw createUsageError(
-          `Cannot run: ${source} sets ${showName(name)}, which can make programs run code chosen by the secret's writer`,
-          'list the variables that the program needs with --only, and include this variable only if you trust the writer',
-        );
-      }
+      this.#refuseUnsafe(name, value, source);
       if (hasBackticks)
         this.#warn(
           `The value on ${source} keeps its backticks, because they do not count as quotes. Use single quotes to quote a value.`,
@@ -54,20 +50,31 @@ export class Variables {
     }
   }
 
+  /** Adds each key of a secret as a variable, under the same rules as the variables of an env file. */
+  addValues(values: ReadonlyMap<string, SecretBytes>, path: string): void {
+    for (const [name, bytes] of values) {
+      if (this.#only?.has(name) === false) continue;
+      const source = `${path}#${name}`;
+      const value = decodeText(bytes.expose(), source);
+      this.#refuseUnsafe(name, value, source);
+      this.add(name, value, source);
+    }
+  }
+
+  #refuseUnsafe(name: string, value: string, source: string): void {
+    if (this.#only !== undefined || !canRunCode(name, value)) return;
+    throw createUsageError(
+      `Cannot run: ${source} sets ${showName(name)}, which can make programs run code chosen by the secret's writer`,
+      'list the variables that the program needs with --only, and include this variable only if you trust the writer',
+    );
+  }
+
   /**
    * Adds an environment variable whose value is a whole secret, without its final line break. The user chose the
    * variable's name with `--secret NAME=path`.
    */
   addWholeSecret(name: string, content: Uint8Array, path: string): void {
-    if (content.includes(0) || !isUtf8(content)) {
-      const cause = content.includes(0) ? 'has a NUL byte' : 'is not UTF-8 text';
-      throw createUsageError(
-        `Cannot run: ${path} ${cause}, so it cannot be an environment variable`,
-        `give it as --file NAME=${path}`,
-      );
-    }
-    const text = Buffer.from(content.buffer, content.byteOffset, content.length).toString();
-    this.add(name, text.replace(/\r?\n$/, ''), path);
+    this.add(name, decodeText(content, path).replace(/\r?\n$/, ''), path);
   }
 
   /**
@@ -119,6 +126,17 @@ export class Variables {
     });
     return [...inherited, ...added.values()];
   }
+}
+
+function decodeText(content: Uint8Array, source: string): string {
+  if (content.includes(0) || !isUtf8(content)) {
+    const cause = content.includes(0) ? 'has a NUL byte' : 'is not UTF-8 text';
+    throw createUsageError(
+      `Cannot run: ${source} ${cause}, so it cannot be an environment variable`,
+      `give it as --file NAME=${source}`,
+    );
+  }
+  return Buffer.from(content.buffer, content.byteOffset, content.length).toString();
 }
 
 /**

@@ -285,7 +285,7 @@ describe('letterlock secret read --binding', () => {
   test.each([
     { line: 'read db --binding shop/orders/db', message: 'expected NAMESPACE/NAME' },
     { line: 'read team/db --binding shop/orders-db', message: 'expected the name of a secret' },
-    { line: 'read team/db --value a', message: '--value needs --binding' },
+    { line: 'read team/db --key-held-by Pod', message: '--key-held-by needs --binding' },
   ])('refuses $line', async ({ line, message }) => {
     const { status, stderr } = await run(`${line} --key keeper.key`);
     expect(stderr).toContain(message);

@@ -23,7 +23,6 @@ export function checkSecretPath(path: string): string {
 /** Throws a usage error if a command for a secret's path has an option that applies only to a SecretBinding. */
 export function refuseWithoutBinding(action: string, options: Readonly<Record<string, unknown>>): void {
   const flags = {
-    value: '--value',
     keyHeldBy: '--key-held-by',
     namespace: '--namespace',
     kubeconfig: '--kubeconfig',

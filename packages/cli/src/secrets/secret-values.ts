@@ -1,5 +1,5 @@
 /**
- * Collects the values of a binding's secret, which are generated, given as options, read from files, or typed.
+ * Collects the values of a secret, which are generated, given as options, read from files, or typed.
  * @module
  */
 import { randomInt } from 'node:crypto';
@@ -44,7 +44,7 @@ export function hasValueSources({ fromLiteral, fromFile, fromEnvFile, generate }
 }
 
 /**
- * Reads the keys and values of a binding's secret from the `valueOptions` or, if none was given, from prompts. The
+ * Reads the keys and values of a secret from the `valueOptions` or, if none was given, from prompts. The
  * caller must erase the values.
  * @throws A usage error if there are no values, a key is repeated, or a source cannot be read.
  */
@@ -60,7 +60,7 @@ export async function readSecretValues(context: Context, from: ValueSources): Pr
       ? createUsageError(`Cannot write: the key ${key} is given twice`, 'give each key once')
       : createUsageError(
           'Cannot write: a key may contain only letters, digits, dots, underscores and hyphens',
-          'use the keys that the binding lists',
+          'rename the key; with --binding, use the keys that the binding lists',
         );
   };
   try {

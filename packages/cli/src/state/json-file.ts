@@ -14,7 +14,8 @@ import { writeFileAtomically } from '../files/write-file.ts';
 import { quoteForShell } from '../errors/shell-word.ts';
 import { warnIfInaccessible, writeInOwnFolder, type Warn } from './own-folder.ts';
 
-const limitBytes = 4 * 1_048_576;
+/** Leaves room for the version numbers of about a million secrets. */
+const limitBytes = 64 * 1_048_576;
 
 /**
  * Returns a file's content, or undefined if it does not exist.

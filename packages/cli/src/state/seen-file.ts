@@ -18,6 +18,12 @@ export interface Seen<T> {
   set(name: string, value: T): void;
 }
 
+/** The file's content at the start of a batch, and the values that were set since, by fingerprint and name. */
+interface Batch<T> {
+  readonly stored: Content<T>;
+  readonly pending: Map<string, Map<string, T>>;
+}
+
 /**
  * A JSON file that stores values, keyed first by the service's fingerprint and then by a name such as a secret's path.
  */
@@ -25,6 +31,7 @@ export class SeenFile<T> {
   readonly path: string;
   readonly #file: SharedFile<Content<T>>;
   readonly #shouldReplace: (value: T, before: T) => boolean;
+  #batch: Batch<T> | undefined;
 
   /** @param shouldReplace - Decides whether a new value replaces the stored one. */
   constructor(path: string, value: Reader<T>, shouldReplace: (value: T, before: T) => boolean, warn?: Warn) {
@@ -34,16 +41,41 @@ export class SeenFile<T> {
   }
 
   forService(fingerprint: string): Seen<T> {
-    const findValue = (all: Content<T>, name: string): T | undefined => getOwn(getOwn(all, fingerprint) ?? {}, name);
-    return {
-      get: (name) => findValue(this.#file.read(), name),
-      set: (name, value) =>
-        this.#file.change((all) => {
-          const before = findValue(all, name);
-          if (before !== undefined && !this.#shouldReplace(value, before)) return all;
-          return { ...all, [fingerprint]: { ...getOwn(all, fingerprint), [name]: value } };
-        }),
+    const get = (name: string): T | undefined =>
+      this.#batch?.pending.get(fingerprint)?.get(name) ??
+      getOwn(getOwn(this.#batch?.stored ?? this.#file.read(), fingerprint) ?? {}, name);
+    const set = (name: string, value: T): void => {
+      if (this.#batch === undefined) return this.#store(fingerprint, new Map([[name, value]]));
+      const { pending } = this.#batch;
+      if (this.#isNewer(value, get(name)))
+        pending.set(fingerprint, (pending.get(fingerprint) ?? new Map<string, T>()).set(name, value));
     };
+    return { get, set };
+  }
+
+  /**
+   * Reads the file once, and holds new values in memory until the returned function stores them. Without a batch, each
+   * value costs a rewrite of the whole file, so the time for many secrets would grow quadratically.
+   */
+  startBatch(): () => void {
+    const batch: Batch<T> = { stored: this.#file.read(), pending: new Map() };
+    this.#batch = batch;
+    return () => {
+      this.#batch = undefined;
+      for (const [fingerprint, values] of batch.pending) this.#store(fingerprint, values);
+    };
+  }
+
+  #store(fingerprint: string, values: ReadonlyMap<string, T>): void {
+    this.#file.change((all) => {
+      const stored = getOwn(all, fingerprint) ?? {};
+      const newer = [...values].filter(([name, value]) => this.#isNewer(value, getOwn(stored, name)));
+      return newer.length === 0 ? all : { ...all, [fingerprint]: { ...stored, ...Object.fromEntries(newer) } };
+    });
+  }
+
+  #isNewer(value: T, before: T | undefined): boolean {
+    return before === undefined || this.#shouldReplace(value, before);
   }
 
   /** Copies a service's values to its new fingerprint. Values that are already stored there stay. */

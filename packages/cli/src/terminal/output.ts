@@ -172,11 +172,12 @@ const frames = ['|', '/', '-', '\\'] as const;
 /**
  * Waits for a promise. If that takes more than a second, shows a spinner with the elapsed time until the promise
  * settles.
+ * @param what - The spinner's label, or a function that returns the current label.
  */
 export async function withProgress<T>(
   stream: ProgressStream,
   isQuiet: boolean,
-  what: string,
+  what: string | (() => string),
   work: Promise<T>,
 ): Promise<T> {
   if (stream.isTTY !== true || isQuiet) return work;
@@ -184,7 +185,8 @@ export async function withProgress<T>(
   let timer: NodeJS.Timeout = setTimeout(() => {
     timer = setInterval(() => {
       const seconds = Math.floor((delayMilliseconds + ticks * frameMilliseconds) / 1000);
-      stream.write(`\r${frames[ticks % frames.length]!} ${escapeForTerminal(what)} (${seconds} s)\x1b[K`);
+      const label = typeof what === 'string' ? what : what();
+      stream.write(`\r${frames[ticks % frames.length]!} ${escapeForTerminal(label)} (${seconds} s)\x1b[K`);
       ticks += 1;
     }, frameMilliseconds);
   }, delayMilliseconds);

@@ -24,13 +24,17 @@ export function isSecretMapKey(text: string): boolean {
 
 /**
  * Encodes a secret's keys and values as canonical JSON.
+ * @param maxKeys - Default: the limit for a SecretBinding's secret, which agents enforce.
  * @throws RangeError if a key is invalid or the number of keys is out of range, or 'too_large'.
  */
-export function encodeSecretMap(entries: ReadonlyMap<string, SecretBytes | Uint8Array>): SecretBytes {
+export function encodeSecretMap(
+  entries: ReadonlyMap<string, SecretBytes | Uint8Array>,
+  maxKeys: number = limits.keysPerSecret,
+): SecretBytes {
   const names = [...entries.keys()].toSorted((a, b) => (a < b ? -1 : 1));
-  if (names.length === 0 || names.length > limits.keysPerSecret || !names.every(isSecretMapKey)) {
+  if (names.length === 0 || names.length > maxKeys || !names.every(isSecretMapKey)) {
     throw new RangeError(
-      `Cannot write a secret: "values" must have 1 to ${limits.keysPerSecret} keys, named with letters, digits, -, _ and .`,
+      `Cannot write a secret: "values" must have 1 to ${maxKeys} keys, named with letters, digits, -, _ and .`,
     );
   }
   const values = names.map((name) => exposed(entries.get(name)!));
@@ -71,9 +75,13 @@ function createTooLargeError(values: readonly Uint8Array[], length: number, maxL
 
 /**
  * Decodes a secret's keys and values from canonical JSON. The caller must dispose of the values.
+ * @param maxKeys - Default: the limit for a SecretBinding's secret.
  * @throws 'bad_encoding'
  */
-export function decodeSecretMap(bytes: Uint8Array): ReadonlyMap<string, SecretBytes> {
+export function decodeSecretMap(
+  bytes: Uint8Array,
+  maxKeys: number = limits.keysPerSecret,
+): ReadonlyMap<string, SecretBytes> {
   const result = new Map<string, SecretBytes>();
   try {
     let at = 0;
@@ -82,7 +90,7 @@ export function decodeSecretMap(bytes: Uint8Array): ReadonlyMap<string, SecretBy
       expectByte(bytes, at++, result.size === 0 ? open : comma);
       const nameEnd = stringEnd(bytes, at);
       const name = Buffer.from(bytes.subarray(at + 1, nameEnd)).toString('latin1');
-      if (!isSecretMapKey(name) || name <= previous || result.size >= limits.keysPerSecret) throw createEncodingError();
+      if (!isSecretMapKey(name) || name <= previous || result.size >= maxKeys) throw createEncodingError();
       previous = name;
       expectByte(bytes, nameEnd + 1, colon);
       const valueEnd = stringEnd(bytes, nameEnd + 2);

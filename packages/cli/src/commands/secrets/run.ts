@@ -1,6 +1,7 @@
 /** `letterlock run`: starts a program with secrets in its environment or in in-memory files. @module */
 import { constants } from 'node:os';
 import { isatty } from 'node:tty';
+import type { SecretBytes } from '@letterlock/client';
 import { suggest } from '../../errors/suggested-commands.ts';
 import { connect } from '../../connection/connect.ts';
 import type { Context } from '../../program/context.ts';
@@ -12,16 +13,17 @@ import { withholdCredentials } from '../../run/credentials.ts';
 import { openMemoryFiles, type MemoryFiles } from '../../run/memory-files.ts';
 import { startProgram } from '../../run/start-program.ts';
 import { Variables } from '../../run/variables.ts';
+import { decodeKeyedSecret, type KeyedSecret } from '../../secrets/keyed-secret.ts';
 import { checkSecretPath } from '../../secrets/secret-options.ts';
 import { defineCommand, type OptionValues } from '../../program/command.ts';
 
 const options = {
   '--secret <path...>':
-    'a secret in env-file format, whose KEY=VALUE lines become variables; or NAME=path, to put a whole secret into one variable, without its final line break',
+    'a secret with keys or in env-file format, whose keys become variables; or NAME=path, to put a whole secret into one variable, without its final line break. NAME=path#key takes the value of one key',
   '--file <name=path...>':
-    'put a secret into an in-memory file, and its file name into the variable NAME; the file disappears when the program exits',
+    'put a secret into an in-memory file, and its file name into the variable NAME; the file disappears when the program exits. NAME=path#key takes the value of one key',
   '--only <name...>':
-    'take only these variables from the secrets that are in env-file format; the command fails if one of the variables is missing',
+    'take only these variables from the secrets that have keys or are in env-file format; the command fails if one of the variables is missing',
   '--from <name>': 'accept secrets only from this writer, given as an id or a pinned name',
 } as const;
 
@@ -71,6 +73,8 @@ interface SecretRequest {
    */
   readonly name: string | undefined;
   readonly path: string;
+  /** The key whose value to take, from `NAME=path#key`. */
+  readonly key: string | undefined;
   readonly isFile: boolean;
 }
 
@@ -79,13 +83,13 @@ function parseRequests({ secret = [], file = [] }: OptionValues<typeof options>)
   if (secret.length + file.length === 0)
     throw createUsageError('Cannot run: no secret is named', 'name one with --secret or --file');
   const parse = (input: string, isFile: boolean): SecretRequest => {
-    const [, name, path = input] = /^([A-Za-z_][\w.-]*)=(.+)$/.exec(input) ?? [];
+    const [, name, path = input, key] = /^([A-Za-z_][\w.-]*)=(.+?)(?:#([\w.-]+))?$/.exec(input) ?? [];
     if (isFile && name === undefined)
       throw createUsageError(
         'Cannot use --file: it must have the form NAME=path',
         'for example, --file TLS_KEY=team-a/tls.key',
       );
-    return { name, path: checkSecretPath(path), isFile };
+    return { name, path: checkSecretPath(path), key, isFile };
   };
   const requests = [...secret.map((input) => parse(input, false)), ...file.map((input) => parse(input, true))];
   const names = requests.flatMap(({ name }) => name ?? []);
@@ -121,17 +125,35 @@ async function readAll(
 ): Promise<void> {
   const { isWriterAllowed, explain } = buildWriterCheck(context, from);
   using connected = await connect(context);
-  for (const { name, path, isFile } of requests) {
+  for (const { name, path, key, isFile } of requests) {
     using read = await context
       .progress(`Reading ${path}`, connected.client.readSecret(path, { isWriterAllowed, signal: context.signal }))
       .catch((error: unknown) => {
         throw explainSecretRefusal(context, path, explain(error, `see "${suggest(`secret versions ${path}`)}"`));
       });
-    const content = read.content.expose();
-    if (name === undefined) variables.addEnvFile(content, path);
-    else if (isFile) variables.add(name, files!.put(name, content), path);
-    else variables.addWholeSecret(name, content, path);
+    using keyed = decodeKeyedSecret(path, read);
+    if (name === undefined) {
+      if (keyed === undefined) variables.addEnvFile(read.content.expose(), path);
+      else variables.addValues(keyed.values, path);
+      continue;
+    }
+    const content = (keyed === undefined && key === undefined ? read.content : selectValue(keyed, path, key)).expose();
+    if (isFile) variables.add(name, files!.put(name, content), path);
+    else variables.addWholeSecret(name, content, key === undefined ? path : `${path}#${key}`);
   }
+}
+
+/** Returns the value of a key. A secret with a single key needs no key to be named. */
+function selectValue(keyed: KeyedSecret | undefined, path: string, key: string | undefined): SecretBytes {
+  if (keyed === undefined)
+    throw createUsageError(`Cannot run: ${path} is a single value without keys`, `give it as NAME=${path}`);
+  const keys = [...keyed.values.keys()];
+  const value = keyed.values.get(key ?? (keys.length === 1 ? keys[0]! : ''));
+  if (value !== undefined) return value;
+  throw createUsageError(
+    `Cannot run: ${path} ${key === undefined ? 'has several keys' : 'does not contain the key after "#"'}`,
+    `give NAME=${path}#KEY, with one of ${keys.join(', ')}`,
+  );
 }
 
 /**

@@ -1,5 +1,6 @@
 /**
  * `letterlock secret update`, `rollback` and `copy`: change a SecretBinding's secret without knowing its values.
+ * `update` also changes the keys of a secret at a path.
  * @module
  */
 import type { BindingSecretName } from '@letterlock/client';
@@ -13,7 +14,8 @@ import { clusterOptions } from '../../kubernetes/kubectl.ts';
 import { namespaceOption } from '../../kubernetes/namespace.ts';
 import { defineCommand } from '../../program/command.ts';
 import { parseBindingSecret, resolveBindingPlace, resolveBindingSecret } from '../../secrets/binding-names.ts';
-import { parseVersion } from '../../secrets/secret-options.ts';
+import { checkSecretPath, parseVersion, refuseWithoutBinding } from '../../secrets/secret-options.ts';
+import { updateKeys } from '../../secrets/update-keys.ts';
 import { eraseValues, hasValueSources, readSecretValues, valueOptions } from '../../secrets/secret-values.ts';
 
 const bindingOption = { '--binding <namespace/name>': 'the SecretBinding that has the secret' } as const;
@@ -25,27 +27,40 @@ const holdersHelp =
 
 export const secretUpdateCommand = defineCommand({
   description:
-    'Writes a new version in which the given keys are set or removed, and all other keys keep their values. You ' +
-    'must be a writer of the secret, but you need not know the other values. If several writers change different ' +
-    'keys at the same time, all changes are stored. Without options for values, the command prompts for them.\n\n' +
-    'The binding must already list a key that you set, and must no longer list a key that you remove.\n\n' +
+    'Writes a new version in which the given keys are set or removed, and all other keys keep their values. If ' +
+    'several writers change different keys at the same time, all changes are stored. Without options for values, ' +
+    'the command prompts for them.\n\n' +
+    'For a path, you must be a reader, with the permissions read and write. The new version keeps the expiry time. ' +
+    'Without --to it also keeps the readers, provided that you or an identity with a pinned name wrote the latest ' +
+    'version.\n\n' +
+    'With --binding, you must be a writer of the secret, but you need not know the other values. The binding must ' +
+    'already list a key that you set, and must no longer list a key that you remove. ' +
     `${holdersHelp} To share the current values with a new keeper or recipient, give only --to.`,
-  arguments: secretArgument,
-  options: { ...bindingOption, ...valueOptions, '--remove <key...>': 'the keys to remove', ...sharedOptions },
+  arguments: { '<name>': "path of the secret; with --binding, the secret's name in the binding" },
+  options: {
+    ...bindingOption,
+    ...valueOptions,
+    '--remove <key...>': 'the keys to remove',
+    ...sharedOptions,
+    '--to <name...>': `for a path: the readers of the new version. With --binding: ${holderOptions['--to <name...>']}`,
+  },
   examples: {
+    'letterlock secret update team-a/db --generate password:32': 'replace one key of the secret at a path',
     'letterlock secret update db --binding shop/orders-db --generate password:32':
       'replace the password, and keep the other keys',
     'letterlock secret update db --binding shop/orders-db --remove token':
       'remove a key that the binding no longer lists',
   },
   async run(context, { arguments: [name = ''], options }) {
-    const place = await resolvePlace('update', name, options);
+    if (options.binding === undefined) refuseWithoutBinding('update', options);
+    const target = options.binding === undefined ? checkSecretPath(name) : await resolvePlace('update', name, options);
     const { remove = [] } = options;
     const needsNoValue = remove.length > 0 || options.to !== undefined;
     const values = needsNoValue && !hasValueSources(options) ? new Map() : await readSecretValues(context, options);
     try {
-      using session = await openBindingSession(context, place, options);
-      await updateSecret(session, place, { values, remove });
+      if (typeof target === 'string') return await updateKeys(context, target, { values, remove, to: options.to });
+      using session = await openBindingSession(context, target, options);
+      await updateSecret(session, target, { values, remove });
     } finally {
       eraseValues(values);
     }

@@ -14,11 +14,14 @@ import {
   chooseDelivery,
   deliveryOptions,
   refuseContentInJson,
+  type Delivery,
 } from '../../files/content-destination.ts';
 import { createUsageError } from '../../errors/exit-status.ts';
 import { formatNameAndId, buildWriterCheck } from '../../identities/other-identities.ts';
 import { explainSecretRefusal } from '../../wraps/refusals.ts';
 import { checkSecretPath, parseVersion, refuseWithoutBinding } from '../../secrets/secret-options.ts';
+import { createNoKeysError, decodeKeyedSecret } from '../../secrets/keyed-secret.ts';
+import type { Result } from '../../terminal/output.ts';
 import { formatTime } from '../../terminal/time-text.ts';
 import { defineCommand, type OptionValues } from '../../program/command.ts';
 
@@ -28,7 +31,7 @@ const options = {
   '--from <name>': 'accept the secret only from this writer, given as an id or a pinned name',
   '--binding <namespace/name>':
     "read a secret of a SecretBinding that lists you as a recipient or keeper; <path> is then the secret's name",
-  '--value <key>': 'with --binding: print only this value of the secret, such as password',
+  '--value <key>': 'print only the value of this key, such as password',
   '--key-held-by <holder>':
     "with --binding: who you expect to hold the decryption key (Service, Pod or Reader); default: the binding's keyHeldBy, as kubectl returns it",
   ...namespaceOption,
@@ -45,12 +48,14 @@ export const secretReadCommand = defineCommand({
     'This machine remembers the highest version that it has seen. If the service later presents a lower version ' +
     'as the latest, the command refuses it with exit status 8.\n\n' +
     'With --binding, you need no grant, but the SecretBinding must list your id under spec.recipients or ' +
-    'spec.keepers. Each read is audited. The first read registers your identity with the service. A secret with several values is printed as KEY=VALUE lines, or as an object with --json.',
+    'spec.keepers. Each read is audited. The first read registers your identity with the service.\n\n' +
+    'A secret with several keys is printed as KEY=VALUE lines, or as an object with --json.',
   arguments: { '<path>': 'path of the secret' },
   options,
   examples: {
     'letterlock secret read team-a/db/password': 'print the latest version',
     'letterlock secret read team-a/db/password --ver 3 --out old.txt': 'write version 3 to a file',
+    'letterlock secret read team-a/db --value password': 'print the value of one key',
     'letterlock secret read db --binding shop/orders-db --value password':
       'print one value of a secret, if its SecretBinding lists you as a recipient',
   },
@@ -61,7 +66,6 @@ export const secretReadCommand = defineCommand({
       return readFromBinding(context, await resolveBindingSecret('read', binding, input, flags), flags, ver);
     refuseWithoutBinding('read', flags);
     const path = checkSecretPath(input);
-    refuseContentInJson(context, 'read', flags.out);
     const { isWriterAllowed, explain } = buildWriterCheck(context, flags.from);
     // Unlike a one-time secret, a versioned secret can be read again. The user is therefore not asked to confirm that
     // the content arrived, and the service needs no acknowledgement.
@@ -72,6 +76,11 @@ export const secretReadCommand = defineCommand({
       .catch((error: unknown) => {
         throw explainSecretRefusal(context, path, explain(error, `see "${suggest(`secret versions ${path}`)}"`));
       });
+    using keyed = decodeKeyedSecret(path, read);
+    if (keyed !== undefined)
+      return await deliverValues(context, delivery, { path }, { ...read, ...keyed }, flags.value);
+    if (flags.value !== undefined) throw createNoKeysError('read', path);
+    refuseContentInJson(context, 'read', flags.out);
     await deliverRereadable(delivery, read.content.expose());
     if (delivery.file === undefined) return;
     const { header, name } = read;
@@ -92,16 +101,30 @@ async function readFromBinding(
   flags: Options,
   ver?: number,
 ): Promise<void> {
-  // Put the values into the JSON output only if --out is not given. JSON can hold only text, whereas --out writes the
-  // values to a file as unchanged bytes.
-  const isJson = context.output.isJson && flags.out === undefined;
-  const delivery = isJson ? undefined : chooseDelivery(context, { ...flags, ack: false });
+  const delivery = chooseDelivery(context, { ...flags, ack: false });
   using session = await openBindingSession(context, place, flags);
   using read = await readBindingValues(session, place, { ver, from: flags.from });
+  await deliverValues(context, delivery, { secret: place.secret }, read, flags.value);
+}
+
+/**
+ * Prints a secret's keys and values, or writes them to a file.
+ * @param subject - The fields that name the secret in JSON output.
+ * @param key - The value of `--value`.
+ */
+async function deliverValues(
+  context: Context,
+  delivery: Delivery,
+  subject: Result,
+  read: Pick<ReadBindingSecret, 'header' | 'values' | 'ver'>,
+  key: string | undefined,
+): Promise<void> {
   const { header } = read;
-  const values = selectValues(read.values, flags.value);
-  const metadata = { secret: place.secret, ver: read.ver, from: header.wrt, expiresAt: header.exp };
-  if (delivery === undefined) {
+  const values = selectValues(read.values, key);
+  const metadata = { ...subject, ver: read.ver, from: header.wrt, expiresAt: header.exp };
+  // Put the values into the JSON output only if --out is not given. JSON can hold only text, whereas --out writes the
+  // values to a file as unchanged bytes.
+  if (context.output.isJson && delivery.file === undefined) {
     context.output.result({ ...metadata, values: decodeValues(values) }, []);
     return;
   }

@@ -1,6 +1,7 @@
 /** `letterlock secret write`: encrypts the next version of a secret for its readers and stores it. @module */
 import { basename } from 'node:path';
-import type { WrittenSecret } from '@letterlock/client';
+import type { SecretBytes } from '@letterlock/client';
+import { secretMapType } from '@letterlock/crypto';
 import { noteTransient } from '../../errors/after-success.ts';
 import { resolveBindingSecret } from '../../secrets/binding-names.ts';
 import { connect } from '../../connection/connect.ts';
@@ -10,8 +11,7 @@ import { releaseOptions, templateOption } from '../../keeper/choose-witness.ts';
 import { serviceNamespaceOption } from '../../kubernetes/installation.ts';
 import { clusterOptions } from '../../kubernetes/kubectl.ts';
 import { namespaceOption } from '../../kubernetes/namespace.ts';
-import { warnAfterWrite, warnBeforeWrite, warnOfDropped } from '../../secrets/lost-readers.ts';
-import { formatNameAndId } from '../../identities/other-identities.ts';
+import { warnAfterWrite, warnBeforeWrite } from '../../secrets/lost-readers.ts';
 import { explainEarlyExpiry, runSecretOperation } from '../../wraps/refusals.ts';
 import { writeForSameReaders } from '../../secrets/same-readers.ts';
 import {
@@ -21,8 +21,10 @@ import {
   readSecret,
   secretFileOption,
 } from '../../secrets/secret-options.ts';
-import { valueOptions } from '../../secrets/secret-values.ts';
-import { formatTime, parseLifetime } from '../../terminal/time-text.ts';
+import { encodeKeyedSecret } from '../../secrets/keyed-secret.ts';
+import { eraseValues, hasValueSources, readSecretValues, valueOptions } from '../../secrets/secret-values.ts';
+import { showWritten } from '../../secrets/show-written.ts';
+import { parseLifetime } from '../../terminal/time-text.ts';
 import { defineCommand, type OptionValues } from '../../program/command.ts';
 import { writeToBinding } from '../../binding-write/write-to-binding.ts';
 
@@ -41,10 +43,7 @@ const options = {
     "write keys and values for the pods of a SecretBinding; <path> is then the secret's name in the binding",
   '--key-held-by <holder>':
     'with --binding: who you expect to hold the decryption key (Service, Pod or Reader); nothing is written if the keyHeldBy field in the binding has a different value',
-  '--from-literal <key=value>': `with --binding: ${valueOptions['--from-literal <key=value>']}`,
-  '--from-file <key=file...>': `with --binding: ${valueOptions['--from-file <key=file...>']}`,
-  '--from-env-file <file>': `with --binding: ${valueOptions['--from-env-file <file>']}`,
-  '--generate <key:length...>': `with --binding: ${valueOptions['--generate <key:length...>']}`,
+  ...valueOptions,
   '--wait-for-pods':
     'with --binding and keyHeldBy: Pod: after the write, run as a keeper until interrupted. For a one-time secret (opens: Once), wait for the first verified pod that needs the secret, and write it for that pod',
   '--agent-image <digest...>':
@@ -67,6 +66,8 @@ export const secretWriteCommand = defineCommand({
     'read. You can read the secret back only if you are one of its readers. A new version does not inherit the ' +
     'readers of the previous version unless you give --same-readers, and a warning names the readers who lose ' +
     'access.\n\n' +
+    'With --from-literal, --from-file, --from-env-file or --generate, the secret consists of keys and values. The ' +
+    'new version has only the given keys; "letterlock secret update" changes single keys.\n\n' +
     'With --binding, the secret is for the pods of a SecretBinding, and a writer that the binding lists needs no ' +
     'grant. By default, the service holds the key, so a compromised service can read the secret, and so can a ' +
     "quorum of admins with a copy of the store. A binding's secret that opens only once has no versions.\n\n" +
@@ -82,6 +83,8 @@ export const secretWriteCommand = defineCommand({
       'write the next version for two readers',
     'letterlock secret write team-a/db/password --same-readers':
       'prompt for a new value, and encrypt it for the readers of the latest version',
+    'letterlock secret write team-a/db --from-literal user=orders --generate password:32':
+      'write a secret with two keys, one of them generated',
     'pass show db | letterlock secret write team-a/db/password --to bob --ver 4 --quiet':
       'write exactly version 4 or fail, and print only the version',
     'letterlock secret write db --binding shop/orders-db --from-env-file db.env --generate password:32':
@@ -111,8 +114,13 @@ export const secretWriteCommand = defineCommand({
 
 async function writeToPath(context: Context, path: string, flags: Options): Promise<void> {
   if (flags.sameReaders) refuseTogether(flags, ['to'], '--same-readers');
-  const { file, type } = flags;
+  const { file } = flags;
+  const hasKeys = hasValueSources(flags);
+  if (hasKeys) refuseTogether(flags, ['file', 'name', 'type'], 'the options for keys and values');
+  const type = hasKeys ? secretMapType : flags.type;
   const isFromInput = file === undefined || file === '-';
+  const readContent = (): Promise<SecretBytes> =>
+    hasKeys ? readKeyedContent(context, flags) : readSecret(context, file);
   const metadata = {
     path,
     ver: flags.ver === undefined ? undefined : parseVersion(flags.ver),
@@ -125,14 +133,15 @@ async function writeToPath(context: Context, path: string, flags: Options): Prom
     runSecretOperation(context, path, 'Storing', explainEarlyExpiry(storing, metadata.expiresInSeconds));
   using connected = await connect(context);
   if (flags.sameReaders) {
-    using content = await readSecret(context, file);
+    using content = await readContent();
     const written = await store(writeForSameReaders(context, connected, { ...metadata, content }));
     showWritten(context, written, written.dropped);
   } else {
     const to = await fetchReaders(context, connected, flags.to ?? [connected.identity.id]);
     const write = { path, readers: to.map(({ id }) => id), isDefault: flags.to === undefined };
-    const compared = await warnBeforeWrite(context, connected, write, isFromInput && context.terminal.isInteractive);
-    using content = await readSecret(context, file);
+    const isTyped = isFromInput && !hasKeys && context.terminal.isInteractive;
+    const compared = await warnBeforeWrite(context, connected, write, isTyped);
+    using content = await readContent();
     const written = await store(connected.client.writeSecret({ ...metadata, to, content }));
     showWritten(context, written, []);
     await warnAfterWrite(context, connected, write, compared, written.ver);
@@ -140,17 +149,13 @@ async function writeToPath(context: Context, path: string, flags: Options): Prom
   noteTransient(context, connected.client);
 }
 
-function showWritten(context: Context, written: WrittenSecret, dropped: readonly string[]): void {
-  const { path, ver, header, envelopeHash, receipt } = written;
-  const to = header.rcp.map((entry) => entry.slice('k:'.length));
-  const left = dropped.length === 0 ? {} : { dropped };
-  context.output.result({ path, ver, to, ...left, expiresAt: header.exp, envelopeHash, receipt: receipt.jws }, [
-    ['version', String(ver)],
-    ['path', path],
-    ['for', to.map((id) => formatNameAndId(context, id))],
-    ['expires', header.exp === undefined ? 'never' : formatTime(header.exp)],
-  ]);
-  warnOfDropped(context, dropped);
+async function readKeyedContent(context: Context, flags: Options): Promise<SecretBytes> {
+  const values = await readSecretValues(context, flags);
+  try {
+    return encodeKeyedSecret(values);
+  } finally {
+    eraseValues(values);
+  }
 }
 
 /** The options that cannot be used with --binding. */
@@ -162,10 +167,6 @@ const pathOnlyOptions = [
   'sameReaders',
 ] as const satisfies readonly (keyof Options)[];
 const bindingOnlyOptions = [
-  'generate',
-  'fromLiteral',
-  'fromFile',
-  'fromEnvFile',
   'writerToken',
   'keyHeldBy',
   'namespace',

@@ -1,5 +1,5 @@
 /**
- * `letterlock secret list`, `versions`, `share` and `destroy`. The other `secret` commands have their own files.
+ * `letterlock secret list`, `versions` and `destroy`. The other `secret` commands have their own files.
  * @module
  */
 import type { ListedSecret } from '@letterlock/client';
@@ -11,13 +11,13 @@ import { namespaceOption } from '../../kubernetes/namespace.ts';
 import { resolveBindingSecret } from '../../secrets/binding-names.ts';
 import { suggest } from '../../errors/suggested-commands.ts';
 import { connect } from '../../connection/connect.ts';
-import { CommandError, createUsageError } from '../../errors/exit-status.ts';
-import { warnOfDropped } from '../../secrets/lost-readers.ts';
-import { formatNameAndId, requireOption } from '../../identities/other-identities.ts';
+import { CommandError } from '../../errors/exit-status.ts';
+import { listSecretsBelow } from '../../secret-folders/list-below.ts';
+import { requireOption } from '../../identities/other-identities.ts';
 import { describeState, readInstanceKey } from '../../wraps/receipts.ts';
 import { runSecretOperation } from '../../wraps/refusals.ts';
 import { describeIdentities } from '../../identities/revoked-identities.ts';
-import { checkSecretPath, fetchReaders, parseVersion, refuseWithoutBinding } from '../../secrets/secret-options.ts';
+import { checkSecretPath, parseVersion, refuseWithoutBinding } from '../../secrets/secret-options.ts';
 import { formatTime } from '../../terminal/time-text.ts';
 import { defineCommand } from '../../program/command.ts';
 
@@ -29,16 +29,23 @@ export const secretListCommand = defineCommand({
     'nothing can be read any more. Destroyed entries with no readable version are left out unless you give ' +
     '--all.',
   arguments: { '[path]': 'the folder to list; default: the top level' },
-  options: { '--all': 'also list the secrets and folders that were destroyed' },
+  options: {
+    '-r, --recursive': 'list the secrets in all subfolders too, instead of the folders',
+    '--all': 'also list the secrets and folders that were destroyed',
+  },
   examples: {
     'letterlock secret list': 'list the top level',
+    'letterlock secret list team-a --recursive': 'list every secret below a folder',
     'letterlock secret list team-a/db -o json': 'list a folder as JSON',
   },
   async run(context, { arguments: [input], options }) {
     // Accept a trailing slash, because `secret list` itself prints folders with a trailing slash.
     const path = input === undefined ? undefined : checkSecretPath(input.replace(/\/$/, ''));
     using connected = await connect(context);
-    const listed = await context.progress('Listing', connected.client.listSecrets({ path, signal: context.signal }));
+    const listing = options.recursive
+      ? listSecretsBelow(context, connected, path)
+      : connected.client.listSecrets({ path, signal: context.signal });
+    const listed = await context.progress('Listing', listing);
     const shown = listed.filter((item) => options.all || item.state !== 'DESTROYED' || item.hasOlderVersions);
     const items = shown.map((item) => ({ ...item, path: item.ver === undefined ? `${item.path}/` : item.path }));
     const head = ['PATH', 'VERSION', ...(items.some(({ state }) => state !== undefined) ? ['STATE'] : [])];
@@ -107,38 +114,6 @@ export const secretVersionsCommand = defineCommand({
       item.expiresAt === undefined ? 'never' : formatTime(item.expiresAt),
       writers.label(item.writer),
     ]);
-  },
-});
-
-/**
- * The `secret share` command. It re-encrypts the secret in memory, and never prints the secret or writes it to disk.
- */
-export const secretShareCommand = defineCommand({
-  description:
-    'Decrypts the latest version on this machine, and writes it as a new version for the current readers and the ' +
-    'new ones. You sign the new version, and older versions do not change. You must be a reader, because the ' +
-    'service cannot decrypt the secret, and you need the permissions read and write.\n\n' +
-    'Revoked readers are dropped, with a warning. To remove any other reader, write a new value without that ' +
-    'reader.',
-  arguments: { '<path>': 'path of the secret' },
-  options: { '--with <name...>': 'the readers to add, as ids or pinned names' },
-  examples: { 'letterlock secret share team-a/db/password --with carol': 'add carol as a reader' },
-  async run(context, { arguments: [input = ''], options }) {
-    const path = checkSecretPath(input);
-    const names = options.with;
-    if (names === undefined) throw createUsageError('Cannot share: --with is missing', 'give the readers to add');
-    using connected = await connect(context);
-    const added = await fetchReaders(context, connected, names);
-    const sharing = connected.client.shareSecret(path, { with: added, signal: context.signal });
-    const shared = await runSecretOperation(context, path, 'Sharing', sharing);
-    const readers = shared.header.rcp.map((entry) => entry.slice('k:'.length));
-    const dropped = shared.dropped.length === 0 ? undefined : shared.dropped;
-    context.output.result({ path, ver: shared.ver, to: readers, dropped, receipt: shared.receipt.jws }, [
-      ['version', String(shared.ver)],
-      ['path', path],
-      ['for', readers.map((id) => formatNameAndId(context, id))],
-    ]);
-    warnOfDropped(context, shared.dropped);
   },
 });
 

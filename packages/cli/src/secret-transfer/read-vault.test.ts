@@ -1,0 +1,264 @@
+/**
+ * Imports from a fake that responds as OpenBao 2.7 does. If BAO names a `bao` binary, the tests of the mount also run
+ * against a real server on loopback.
+ * @module
+ */
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { readFileSync } from 'node:fs';
+import type { IncomingMessage, ServerResponse } from 'node:http';
+import { createServer, request, type Server } from 'node:https';
+import type { AddressInfo } from 'node:net';
+import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
+import { useInProcessService } from '../testing/in-process-service.ts';
+import { openssl } from '../testing/openssl.ts';
+import { createCommandRunner, readTable } from '../testing/secret-commands.ts';
+
+const service = useInProcessService();
+const commands = createCommandRunner(service);
+const token = 'test-token-8f3a';
+const limitedToken = 'limited-token';
+const live: Readonly<Record<string, object>> = {
+  app: { k: 'folder and secret' },
+  'app/db': { user: 'u', port: 5432, on: true, nested: { a: [1, '<'] }, pem: 'a\r\nb\n' },
+  'app/hidden/x': { k: 'v' },
+  'app/unreadable': { k: 'v' },
+  'app/Odd ?#%': { k: 'odd' },
+};
+const gone = { 'app/deleted': { destroyed: false }, 'app/destroyed': { destroyed: true } };
+const servers: Server[] = [];
+
+type Handler = (incoming: IncomingMessage, response: ServerResponse) => void;
+
+async function listen(handler: Handler): Promise<string> {
+  const [cert, key] = ['ca.pem', 'key.pem'].map((name) => readFileSync(service.home.path(name)));
+  const server = createServer({ cert, key, maxVersion: 'TLSv1.2', minVersion: 'TLSv1.2' }, handler).listen(
+    0,
+    '127.0.0.1',
+  );
+  servers.push(server);
+  await once(server, 'listening');
+  return `https://127.0.0.1:${(server.address() as AddressInfo).port}`;
+}
+
+function respondAsOpenBao({ url = '', headers }: IncomingMessage): readonly [number, object] {
+  const path = decodeURIComponent(url.split('?')[0]!.slice('/v1/'.length));
+  const denied = [403, { errors: ['permission denied'] }] as const;
+  if (![token, limitedToken].includes(String(headers['x-vault-token']))) return denied;
+  const namespace = headers['x-vault-namespace'];
+  if (namespace !== undefined && namespace !== 'ns1') return [404, { errors: ['namespace not found'] }];
+  const [mount, secrets] =
+    namespace === undefined ? ['secret/', live] : ['team/kv/', { x: { k: 'in namespace' } } as typeof live];
+  if (path === 'sys/internal/ui/mounts/old') return [200, { data: { path: 'old/', options: {} } }];
+  if (`${path}/`.startsWith(`sys/internal/ui/mounts/${mount}`))
+    return [200, { data: { path: mount, options: { version: '2' } } }];
+  if (!path.startsWith(mount) || (headers['x-vault-token'] === limitedToken && /hidden\/|unreadable/.test(path)))
+    return denied;
+  const name = path.slice(mount.length).replace(/^\w+\//, '');
+  const names = [...Object.keys(secrets), ...(namespace === undefined ? Object.keys(gone) : [])];
+  if (url.endsWith('?list=true')) {
+    const keys = names
+      .filter((each) => each.startsWith(name))
+      .map((each) => each.slice(name.length).replace(/\/.*/, '/'));
+    return keys.length === 0 ? [404, { errors: [] }] : [200, { data: { keys: [...new Set(keys)] } }];
+  }
+  if (name in gone) return [404, { data: { data: null, metadata: gone[name as keyof typeof gone] } }];
+  return name in secrets
+    ? [200, { data: { data: secrets[name], metadata: { deletion_time: '' } } }]
+    : [404, { errors: [] }];
+}
+
+const fake: Handler = (incoming, response) => {
+  const [status, body] = respondAsOpenBao(incoming);
+  response.writeHead(status).end(JSON.stringify(body));
+};
+
+interface Started {
+  readonly address: string;
+  readonly caFile: string;
+  stop?(): void;
+}
+
+async function startOpenBao(): Promise<Started> {
+  const address = await listen(fake);
+  await new Promise((resolve) => servers.pop()!.close(resolve));
+  const { folder } = service.home;
+  const flags = [
+    `-dev-listen-address=${new URL(address).host}`,
+    `-dev-tls-cert-dir=${folder}`,
+    `-dev-root-token-id=${token}`,
+  ];
+  const child = spawn(process.env['BAO']!, ['server', '-dev-tls', '-dev-no-store-token', ...flags], {
+    env: { HOME: folder },
+    stdio: ['ignore', 'pipe', 'ignore'],
+  });
+  await new Promise((resolve, reject) => {
+    child.on('error', reject).on('exit', () => reject(new Error('OpenBao exited')));
+    child.stdout.on('data', (chunk: Buffer) => chunk.includes('Root Token') && resolve(undefined));
+  });
+  const caFile = service.home.path('vault-ca.pem');
+  const post = async (path: string, body: object): Promise<void> => {
+    const options = { method: 'POST', ca: readFileSync(caFile), headers: { 'x-vault-token': token } };
+    // A new KV version 2 mount refuses requests until it has initialised its storage.
+    for (let attempt = 0; attempt < 500; attempt += 1) {
+      const [response] = (await once(
+        request(`${address}/v1/${path}`, options).end(JSON.stringify(body)),
+        'response',
+      )) as [IncomingMessage];
+      if (response.resume().statusCode! < 300) return;
+    }
+    throw new Error(`OpenBao refused ${path}`);
+  };
+  for (const [name, data] of Object.entries({ ...gone, ...live })) {
+    await post(`secret/data/${encodeURIComponent(name).replaceAll('%2F', '/')}`, { data });
+  }
+  await post('secret/delete/app/deleted', { versions: [1] });
+  await post('secret/destroy/app/destroyed', { versions: [1] });
+  await post('sys/mounts/old', { type: 'kv' });
+  await post('sys/namespaces/ns1', {});
+  await post('ns1/sys/mounts/team/kv', { type: 'kv', options: { version: '2' } });
+  await post('ns1/team/kv/data/x', { data: { k: 'in namespace' } });
+  const deny = { capabilities: ['deny'] };
+  const path = {
+    'secret/*': { capabilities: ['read', 'list'] },
+    'secret/metadata/app/hidden/*': deny,
+    'secret/data/app/unreadable': deny,
+  };
+  await post('sys/policies/acl/limited', { policy: JSON.stringify({ path }) });
+  await post('auth/token/create', { id: limitedToken, policies: ['limited'] });
+  return { address, caFile, stop: () => void child.kill() };
+}
+
+const startFake = async (): Promise<Started> => ({ address: await listen(fake), caFile: service.home.path('ca.pem') });
+
+beforeAll(async () => {
+  await service.addPerson(
+    'alice',
+    ['fake', 'real'].map((path) => ({ path, verbs: ['read', 'write'] })),
+  );
+  const files = ['-keyout', service.home.path('key.pem'), '-out', service.home.path('ca.pem')];
+  openssl(
+    ...'req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=test -addext subjectAltName=IP:127.0.0.1'.split(
+      ' ',
+    ),
+    ...files,
+  );
+});
+afterAll(() => servers.forEach((server) => server.close().closeAllConnections()));
+
+const kinds = [
+  { kind: 'fake', start: startFake },
+  ...(process.env['BAO'] === undefined ? [] : [{ kind: 'real', start: startOpenBao }]),
+];
+
+describe.each(kinds)('secret import from a $kind OpenBao', ({ kind, start }) => {
+  let server: Started;
+  beforeAll(async () => {
+    server = await start();
+  });
+  afterAll(() => server.stop?.());
+  const run: (words: string, variables?: Record<string, string>) => ReturnType<typeof commands.run> = (
+    words,
+    variables = {},
+  ) =>
+    commands.run('alice', `secret import --from-vault ${words}`, {
+      environment: { VAULT_ADDR: server.address, VAULT_TOKEN: token, VAULT_CACERT: server.caFile, ...variables },
+    });
+
+  test('imports nested folders, and reports deleted versions and invalid names', async () => {
+    const outcome = await run(`secret --path ${kind}/all`);
+    expect(readTable(outcome).map((row) => row.slice(`${kind}/all/`.length))).toEqual([
+      'app created',
+      'app/db created nested is a mapping, stored as JSON text',
+      'app/hidden/x created',
+      'app/unreadable created',
+      'app/deleted skipped its latest version is deleted',
+      'app/destroyed skipped its latest version is destroyed',
+      expect.stringMatching(/^app\/Odd \?#% invalid .*--normalize-names/),
+    ]);
+    expect(outcome.status).toBe(2);
+    const values = { user: 'u', port: '5432', on: 'true', nested: '{"a":[1,"<"]}', pem: 'a\r\nb\n' };
+    expect(await commands.readValues('alice', `${kind}/all/app/db`)).toEqual(values);
+  });
+
+  test('reports the folders and secrets that the policy denies, and prefers BAO_TOKEN', async () => {
+    const outcome = await run(`secret/app --path ${kind}/some --normalize-names`, { BAO_TOKEN: limitedToken });
+    expect(readTable(outcome).slice(-2)).toEqual([
+      `${kind}/some/hidden/ failed the token may not list this folder, or has expired`,
+      `${kind}/some/unreadable failed the token may not read it, or has expired`,
+    ]);
+    expect(outcome.status).toBe(4);
+    expect(await commands.readValues('alice', `${kind}/some`)).toEqual(live['app']);
+    expect(await commands.readValues('alice', `${kind}/some/odd-`)).toEqual({ k: 'odd' });
+  });
+
+  test('reads one secret of a nested mount in a namespace, with the saved token', async () => {
+    commands.save('.vault-token', `${token}\n`);
+    expect((await run(`team/kv/x --path ${kind}/ns`, { VAULT_NAMESPACE: 'ns1', VAULT_TOKEN: '' })).status).toBe(0);
+    expect(await commands.readValues('alice', `${kind}/ns`)).toEqual({ k: 'in namespace' });
+  });
+
+  test.each<readonly [string, string, Record<string, string>]>([
+    ['the mount is not KV version 2', 'old', {}],
+    ['the mount does not exist', 'absent', {}],
+    ['no such secret or folder', 'secret/data/app', {}],
+    ['policy denies it', 'secret/app/hidden/', { VAULT_TOKEN: limitedToken }],
+    ['the token is invalid', 'secret', { VAULT_TOKEN: `${token}-wrong` }],
+    ['another invalid character', 'secret', { VAULT_TOKEN: `${token}\nx` }],
+    ['no such mount or namespace', 'secret', { VAULT_NAMESPACE: 'absent' }],
+    ['Cannot trust the certificate', 'secret', { VAULT_CACERT: '', VAULT_SKIP_VERIFY: 'true' }],
+    ['Cannot trust the certificate', 'secret', { VAULT_TLS_SERVER_NAME: 'other.example' }],
+    ['VAULT_ADDR is not set', 'secret', { VAULT_ADDR: '' }],
+    ['without a user name', 'secret', { VAULT_ADDR: `https://a:${token}@127.0.0.1:1` }],
+  ])('fails with "%s" for %s, without showing the token', async (message, location, variables) => {
+    const { status, stderr } = await run(`${location} --path ${kind}/none`, variables);
+    expect(stderr).toContain(message);
+    expect(stderr).not.toContain(token);
+    expect(status).not.toBe(0);
+  });
+});
+
+describe('secret import from a server that misbehaves', () => {
+  const run = async (handler: Handler): ReturnType<typeof commands.run> =>
+    commands.run('alice', 'secret import --from-vault secret/app/db --path fake/db --dry-run', {
+      environment: { BAO_ADDR: await listen(handler), BAO_TOKEN: token, BAO_CACERT: service.home.path('ca.pem') },
+    });
+
+  test('sends no request along a redirect', async () => {
+    let requests = 0;
+    const target = await listen((incoming, response) => {
+      requests += 1;
+      fake(incoming, response);
+    });
+    const { stderr } = await run(({ url }, response) =>
+      response.writeHead(307, { location: `${target}${url}?${token}` }).end(),
+    );
+    expect(stderr).toContain(`it redirects to ${target}, and`);
+    expect(requests).toBe(0);
+  });
+
+  test.each([200, 400])('does not quote a response with the status %d', async (status) => {
+    const { stderr } = await run((_, response) => response.writeHead(status).end(`bad token ${token}`));
+    expect(stderr).toContain(`HTTP status ${status}`);
+    expect(stderr).not.toContain(token);
+  });
+
+  test('retries after a rate limit and a closed connection', async () => {
+    const faults: Handler[] = [
+      ({ socket }) => socket.destroy(),
+      (_, response) => response.writeHead(429, { 'retry-after': '0.001' }).end(),
+    ];
+    expect((await run((incoming, response) => (faults.shift() ?? fake)(incoming, response))).status).toBe(0);
+  });
+
+  test('never requests a listed name that leaves the folder', async () => {
+    const urls: string[] = [];
+    const { stdout } = await run((incoming, response) => {
+      urls.push(incoming.url!);
+      if (incoming.url!.endsWith('list=true')) response.end('{"data":{"keys":["../../../../sys/x"]}}');
+      else fake(incoming, response);
+    });
+    expect(stdout).toContain('no request can name it');
+    expect(urls.join()).not.toContain('..');
+  });
+});
