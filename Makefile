@@ -40,6 +40,9 @@ bench: program ## Benchmark storing and opening one-time secrets (needs Go)
 bench-core: setup ## Benchmark the same without TLS and HTTP, in half a minute (ARGUMENTS='--size 65536')
 	@node $(SOURCES) bench/core.ts $(ARGUMENTS)
 
+bench-import: program ## Compare the time to import 1,000 and 10,000 secrets (ARGUMENTS='100 1000')
+	@node $(SOURCES) bench/import.ts $(ARGUMENTS)
+
 bench-agent: program ## Measure the memory use of the agent and the keeper (needs Linux; ARGUMENTS=keeper)
 	@bench/agent.sh $(ARGUMENTS)
 
@@ -116,5 +119,5 @@ test-interop: program
 test-fuzz: program
 	@e2e/fuzz/run.sh
 
-.PHONY: help setup program build check test test-all demo demo-kubernetes image e2e e2e-ci bench bench-core bench-agent bench-kubernetes bench-fleet bench-peers faults mutants wycheproof \
+.PHONY: help setup program build check test test-all demo demo-kubernetes image e2e e2e-ci bench bench-core bench-import bench-agent bench-kubernetes bench-fleet bench-peers faults mutants wycheproof \
 	golden generate check-format check-lint check-types check-unused check-generated test-quick test-side-by-side test-unit test-interop test-fuzz package test-package
