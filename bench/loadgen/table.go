@@ -57,6 +57,10 @@ func printTables(rows []result) {
 		func(r, base result) bool {
 			return base.Peer == beforeName && base.Replicas == r.Replicas && base.Store == r.Store
 		})
+	printComparison(rows, "| compared with etcd |", func(r result) bool { return r.Store == sqliteStore },
+		func(r, base result) bool {
+			return base.Peer == r.Peer && base.Stored == r.Stored && base.Replicas == 1 && base.Store == diskStore
+		})
 	printComparison(rows, "| compared with one replica |", func(r result) bool { return r.Stored == 0 && r.Replicas > 1 },
 		func(r, base result) bool {
 			return base.Peer == r.Peer && base.Stored == 0 && base.Replicas == 1 && base.Store == r.Store
@@ -131,13 +135,14 @@ func printPeerRatios(rows []result) {
 	fmt.Println("|---|---|---|---|---|---|---|---|---|---|---|---|")
 	for _, other := range others {
 		theirs, _ := computeMedians(rows, func(r result) bool { return r.label() == other.label() && r.hasSameLoad(other) })
-		ourStore := map[string]string{memoryStorage: memoryStore, raftStorage: diskStore}[other.Store]
-		ours, found := computeMedians(rows, func(r result) bool {
-			return r.Peer == letterlockName && r.Store == ourStore && r.Replicas == 1 && r.Stored == 0 && r.hasSameLoad(other)
-		})
-		if found {
-			fmt.Printf("| %s | %s | %d | %d | %.0f | %.0f | %.2f | %.2f | %.2f | %.2f | %.1f | %.1f |\n", other.label(), other.Mode, other.SizeBytes, other.Concurrency,
-				ours.speed, theirs.speed, ours.speed/theirs.speed, ours.cpu, theirs.cpu, ours.cpu/theirs.cpu, ours.first, theirs.first)
+		for _, ourStore := range map[string][]string{memoryStorage: {memoryStore}, raftStorage: {sqliteStore, diskStore}}[other.Store] {
+			ours, found := computeMedians(rows, func(r result) bool {
+				return r.Peer == letterlockName && r.Store == ourStore && r.Replicas == 1 && r.Stored == 0 && r.hasSameLoad(other)
+			})
+			if found {
+				fmt.Printf("| %s | %s | %d | %d | %.0f | %.0f | %.2f | %.2f | %.2f | %.2f | %.1f | %.1f |\n", ourStore+" against "+other.label(), other.Mode, other.SizeBytes, other.Concurrency,
+					ours.speed, theirs.speed, ours.speed/theirs.speed, ours.cpu, theirs.cpu, ours.cpu/theirs.cpu, ours.first, theirs.first)
+			}
 		}
 	}
 }
