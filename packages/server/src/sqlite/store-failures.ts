@@ -3,7 +3,7 @@ import { statfsSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { ProblemError } from '@letterlock/protocol';
 
-const restoreAdvice = 'move the file and its -wal file aside, and restore a backup with "letterlock restore"';
+const restoreAdvice = 'move the file and its -wal file aside, and restore a backup with "letterlock restore FILE"';
 
 const problems = {
   locked: ['another server or a restore is using it', 'stop that process; to run several replicas, use etcd'],

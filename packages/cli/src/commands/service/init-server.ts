@@ -46,7 +46,8 @@ export const initServerCommand = defineCommand({
     '--host <host>':
       'the host name or IP address at which others reach the server, which then listens on all addresses; default: localhost, for this machine only',
     '--port <number>': 'the port of the API; default: 8443',
-    '--trust-domain <name>': 'the name of the installation; default: the host, or letterlock for an IPv6 address',
+    '--trust-domain <name>':
+      'the name of the installation; default: the host, or ipv6.invalid if that is an IPv6 address',
     '--folder <folder>': `the folder to write the server's files to; default: ${defaultFolder}`,
   },
   examples: {
@@ -63,7 +64,7 @@ export const initServerCommand = defineCommand({
         'use up to 58 letters, digits and . _ - @',
       );
     const { origin, listen, hostname } = chooseAddress(options);
-    const { folder = defaultFolder, trustDomain = hostname.startsWith('[') ? 'letterlock' : hostname } = options;
+    const { folder = defaultFolder, trustDomain = hostname.startsWith('[') ? 'ipv6.invalid' : hostname } = options;
     const path = checkSecretPath(options.path ?? defaultPath);
     const configFile = join(folder, files.config);
     const storeFiles = ['', '-wal', '-shm', '-lock'].map((suffix) => files.store + suffix);
