@@ -45,6 +45,11 @@ class RealRequests:
         self._status = with_share.session.call("GET", "/v1/sys/unseal")
         self.share = read_share(admin, self._status)
         self._instance: str = self._status["inst"]
+        invitation = self._describe_invitation()
+        with_share.session.call("POST", "/v1/links", invitation)
+        self._token = digest(b"letterlock/v1/link\0" + canonical(invitation["descriptor"]))
+        link_hash = from_base64url(digest(b"letterlock/v1/link-id\0" + self._token.encode()))
+        self._link = {"link": to_base64url(link_hash[:16])}
         with_share.close()
         self._table: dict[str, Callable[[Mutation], Request]] = {
             "state": self._empty_request,
@@ -57,6 +62,14 @@ class RealRequests:
             "acknowledge": self._acknowledge,
             "revoke": lambda _: Request({"id": self._store_wrap()}, {}),
             "status": lambda _: Request({"id": self._store_wrap()}),
+            "createLink": lambda _: Request({}, self._describe_invitation()),
+            "listLinks": self._empty_request,
+            "linkStatus": lambda _: Request(self._link),
+            "openLink": lambda _: Request(self._link, {}),
+            "visitLink": self._visit_link,
+            "confirmLink": lambda _: Request(self._link, {"guest": self._identity.id}),
+            "acknowledgeLink": lambda _: Request(self._link, {}),
+            "revokeLink": lambda _: Request(self._link, {}),
             "writeSecret": lambda mutate: Request({}, self._version(new_path(), mutate)),
             "readSecret": self._read_secret,
             "listSecrets": lambda _: Request({}, {"after": "db", "limit": 10, "path": "fuzz"}),
@@ -140,6 +153,16 @@ class RealRequests:
         if self.can_store:
             self._owner.session.call("POST", f"/v1/wraps/{identifier}/open", claim)
         return Request({"id": identifier}, {"cid": claim["cid"]})
+
+    def _describe_invitation(self) -> dict:
+        iat = now(self._owner.session)
+        key = public_jwk(self._admin.key)
+        descriptor = {"exp": iat + 3600, "iat": iat, "kind": "invite", "salt": random_id(), "sig": key, "v": 1}
+        return {"descriptor": descriptor}
+
+    def _visit_link(self, mutate: Mutation) -> Request:
+        proof = sign(self._identity.sig, "guest", canonical(mutate({"act": "view", "id": self._link["link"]})))
+        return Request({}, {"guest": {"keyset": self._identity.keyset(1), "proof": proof}, "token": self._token})
 
     def _operation(self, mutate: Mutation) -> Request:
         args = {"path": PATH, "verbs": ["wrap"], "who": self._identity.id}

@@ -157,6 +157,9 @@ init.certificates: got 1, need at least 2, because losing the only key would los
 {{- if gt (int .Values.init.threshold) $certificates }}
 init.threshold: got {{ .Values.init.threshold }}, need at most the number of init.certificates, {{ $certificates }}
 {{- end }}
+{{- if and (.Values.web).enabled (not (.Values.web).origin) }}
+web.origin: need the address at which browsers reach the page, such as https://secrets.example.com, because web.enabled is true
+{{- end }}
 {{- if and (eq .Values.mode "transient") (gt (int (include "letterlock.replicas" .)) 1) }}
 replicas: got {{ include "letterlock.replicas" . }}, need 1 in transient mode, because replicas cannot share an in-memory store
 {{- end }}

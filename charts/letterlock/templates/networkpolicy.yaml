@@ -29,6 +29,14 @@ spec:
         - namespaceSelector: {}
       ports:
         - {port: 9090, protocol: TCP}
+    {{- if (.Values.web).enabled }}
+    - ports:
+        - {port: 8080, protocol: TCP}
+      {{- with .Values.web.from }}
+      from:
+        {{- toYaml . | nindent 8 }}
+      {{- end }}
+    {{- end }}
     {{- with .Values.networkPolicy.extraIngress }}
     {{- toYaml . | nindent 4 }}
     {{- end }}

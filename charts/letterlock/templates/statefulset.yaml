@@ -104,6 +104,27 @@ spec:
             - name: LETTERLOCK_BACKUP_MAX_AGE
               value: {{ $maxAge | quote }}
             {{- end }}
+            {{- if (.Values.web).enabled }}
+            {{- $web := .Values.web }}
+            - name: LETTERLOCK_LISTEN_WEB
+              value: 0.0.0.0:8080
+            - name: LETTERLOCK_WEB_ORIGIN
+              value: {{ trimSuffix ":443" ($web.origin | default "") | quote }}
+            - name: LETTERLOCK_WEB_PROXIES
+              value: {{ ternary (ternary 1 0 (dig "ingress" "enabled" true $web)) $web.proxies (kindIs "invalid" $web.proxies) | int | quote }}
+            - name: LETTERLOCK_WEB_REQUESTS_PER_MINUTE
+              value: {{ int ($web.requestsPerMinute | default 600) | quote }}
+            {{- with $web.pageUrl }}
+            - name: LETTERLOCK_WEB_PAGE_URL
+              value: {{ . | quote }}
+            {{- end }}
+            {{- if $web.certificateSecret }}
+            - name: LETTERLOCK_WEB_CERT_FILE
+              value: /etc/letterlock/web/tls.crt
+            - name: LETTERLOCK_WEB_KEY_FILE
+              value: /etc/letterlock/web/tls.key
+            {{- end }}
+            {{- end }}
             {{- with .Values.extraEnv }}
             {{- toYaml . | nindent 12 }}
             {{- end }}
@@ -116,6 +137,10 @@ spec:
               containerPort: {{ include "letterlock.webhookPort" . }}
             - name: health
               containerPort: 9090
+            {{- if (.Values.web).enabled }}
+            - name: web
+              containerPort: 8080
+            {{- end }}
           {{- /*
           A restart erases the replica's keys, and a busy node slows down all its replicas at once. This probe must
           therefore kill only a process that hangs, and never one that starts or responds slowly.
@@ -151,6 +176,11 @@ spec:
             {{- if eq .Values.mode "durable" }}
             - name: etcd
               mountPath: /etc/letterlock/etcd
+              readOnly: true
+            {{- end }}
+            {{- if and (.Values.web).enabled (.Values.web).certificateSecret }}
+            - name: web
+              mountPath: /etc/letterlock/web
               readOnly: true
             {{- end }}
             {{- with .Values.extraVolumeMounts }}
@@ -196,6 +226,12 @@ spec:
               - {key: ca.crt, path: ca.crt}
               - {key: tls.crt, path: tls.crt}
               - {key: tls.key, path: tls.key}
+        {{- end }}
+        {{- if and (.Values.web).enabled (.Values.web).certificateSecret }}
+        - name: web
+          secret:
+            secretName: {{ .Values.web.certificateSecret }}
+            defaultMode: 0440
         {{- end }}
         {{- with .Values.extraVolumes }}
         {{- toYaml . | nindent 8 }}

@@ -164,7 +164,9 @@ export function checkWrapId(id: string): string {
   if (!/^[A-Za-z0-9_-]{21}[AQgw]$/.test(id))
     throw createUsageError(
       'Cannot use the wrap id: it must be 22 characters of base64url',
-      'copy it from the output of "letterlock wrap"',
+      /^https?:/.test(id)
+        ? 'the commands for links are in "letterlock link --help"'
+        : 'copy it from the output of "letterlock wrap"',
     );
   return id;
 }

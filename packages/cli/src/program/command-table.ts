@@ -8,6 +8,7 @@ import { CommandCatalog, type CommandTable } from './command-catalog.ts';
 /** The summary of each group. A group is a first word that several commands share, such as `secret`. */
 const commandGroups: Readonly<Record<string, string>> = {
   secret: 'Write, read and share versioned secrets',
+  link: 'Confirm, open, list and revoke links',
   binding: 'Rename SecretBindings, and list the values of deleted ones',
   create: 'Create a secret for pods',
   import: 'Import a Kubernetes Secret',
@@ -31,8 +32,40 @@ const commandGroups: Readonly<Record<string, string>> = {
 /** All commands, keyed by name and grouped under the headings that `letterlock --help` shows. */
 const commandTable: CommandTable = {
   'Secrets:': {
+    send: {
+      summary: 'Send a one-time secret to anyone with a browser',
+      load: async () => (await import('../commands/links/send.ts')).sendCommand,
+    },
+    request: {
+      summary: 'Ask anyone with a browser for a secret',
+      load: async () => (await import('../commands/links/request.ts')).requestCommand,
+    },
+    'link confirm': {
+      summary: 'Confirm the code of the person who opened your link',
+      load: async () => (await import('../commands/links/link-confirm.ts')).linkConfirmCommand,
+    },
+    'link open': {
+      summary: 'Receive a secret through a link, without a browser',
+      load: async () => (await import('../commands/links/link-guest.ts')).linkOpenCommand,
+    },
+    'link submit': {
+      summary: 'Submit a requested secret, without a browser',
+      load: async () => (await import('../commands/links/link-guest.ts')).linkSubmitCommand,
+    },
+    'link list': {
+      summary: 'List your links',
+      load: async () => (await import('../commands/links/link.ts')).linkListCommand,
+    },
+    'link status': {
+      summary: 'Show whether a link was used',
+      load: async () => (await import('../commands/links/link.ts')).linkStatusCommand,
+    },
+    'link revoke': {
+      summary: 'Withdraw a link, and delete its secret',
+      load: async () => (await import('../commands/links/link.ts')).linkRevokeCommand,
+    },
     wrap: {
-      summary: 'Send a one-time secret to one recipient',
+      summary: 'Send a one-time secret to a registered identity',
       load: async () => (await import('../commands/wraps/wrap.ts')).wrapCommand,
     },
     open: {

@@ -21,32 +21,46 @@ const timeoutMilliseconds = 60_000;
  * beside the page, so it also works if the page is hosted elsewhere. A network failure or a response from something
  * other than Letterlock rejects with 'unavailable'.
  * @param pageUrl - The link without its fragment.
+ * @param options - `signal` cancels the transport's requests, which then reject with the signal's reason.
  */
-export function connectToPage(pageUrl: string): GuestTransport {
+export function connectToPage(pageUrl: string, { signal }: { readonly signal?: AbortSignal } = {}): GuestTransport {
   let origin: string | undefined;
   return async (request) => {
-    origin ??= await findOrigin(pageUrl);
+    origin ??= await findOrigin(pageUrl, signal);
     const init = { method: 'POST', headers: { 'Content-Type': 'application/json' }, body: canonicalize(request) };
-    return fetchDocument(`${origin}${routes.visitLink.path}`, routes.visitLink.response, init);
+    return fetchDocument(`${origin}${routes.visitLink.path}`, routes.visitLink.response, init, signal);
   };
 }
 
-async function findOrigin(pageUrl: string): Promise<string> {
+async function findOrigin(pageUrl: string, signal: AbortSignal | undefined): Promise<string> {
   const url = new URL(pageSettingsFile, pageUrl).href;
-  const { origin } = await fetchDocument(url, pageSettings, {});
+  const { origin } = await fetchDocument(url, pageSettings, {}, signal);
   if (isPageUrl(`${origin}/`)) return origin;
   throw new ProblemError('unavailable', { reason: 'bad_answer', detail: `${url} does not name an https:// origin` });
 }
 
-async function fetchDocument<T>(url: string, read: Reader<T>, init: RequestInit): Promise<T> {
+async function fetchDocument<T>(
+  url: string,
+  read: Reader<T>,
+  init: RequestInit,
+  cancel: AbortSignal | undefined,
+): Promise<T> {
   let response: Response;
   let text: string;
+  cancel?.throwIfAborted();
+  const request = new AbortController();
+  const abort = (): void => request.abort();
+  const timer = setTimeout(abort, timeoutMilliseconds);
+  cancel?.addEventListener('abort', abort);
   try {
-    const signal = AbortSignal.timeout(timeoutMilliseconds);
-    response = await fetch(url, { ...init, credentials: 'omit', redirect: 'error', signal });
+    response = await fetch(url, { ...init, credentials: 'omit', redirect: 'error', signal: request.signal });
     text = await response.text();
   } catch (cause) {
+    cancel?.throwIfAborted();
     throw new ProblemError('unavailable', { reason: 'network', detail: `Cannot reach ${new URL(url).origin}`, cause });
+  } finally {
+    clearTimeout(timer);
+    cancel?.removeEventListener('abort', abort);
   }
   let refusal: ProblemError | undefined;
   try {

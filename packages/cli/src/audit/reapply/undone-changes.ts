@@ -90,6 +90,15 @@ const describeWrap = (verb: string): Describe =>
     needs: `wrap/${id}`,
   }));
 
+const describeLink = (verb: string): Describe =>
+  matching(/^link\/([\w-]{22})$/, (id) => ({
+    subject: `link/${id}`,
+    text: `The link ${id} was ${verb}`,
+    by: 'its owner or an admin',
+    command: `letterlock link revoke ${id}`,
+    needs: `link/${id}`,
+  }));
+
 const describeReleaseKey = (command: string, verb: string): Describe =>
   matching(/^sys\/releases\/([\w-]{43})$/, (id) => ({
     subject: `release-key/${id}`,
@@ -135,6 +144,10 @@ const describers: Readonly<Record<string, Describe>> = {
   'wrap.open': describeWrap('opened'),
   'wrap.acknowledge': describeWrap('opened'),
   'wrap.revoke': describeWrap('revoked'),
+  'link.confirm': describeLink('used'),
+  'link.submit': describeLink('used'),
+  'link.acknowledge': describeLink('used'),
+  'link.revoke': describeLink('revoked'),
   'secret.destroy': matching(/^secret\/([\w./-]+)#(\d+)$/, (path, ver) => ({
     subject: `secret/${path}#${ver}`,
     text: `Version ${ver} of ${path} was destroyed`,
@@ -223,7 +236,8 @@ const describers: Readonly<Record<string, Describe>> = {
 
 /** Returns whether `listUndoneChanges` needs a record. */
 export function isChangeRecord({ act, outcome, factor }: AuditRecordClaims): boolean {
-  const isNeeded = Object.hasOwn(describers, act) || act === argumentsAct || act === 'wrap.store';
+  const isNeeded =
+    Object.hasOwn(describers, act) || act === argumentsAct || ['wrap.store', 'link.create'].includes(act);
   return isNeeded && outcome === 'ok' && factor !== 'configuration';
 }
 
@@ -244,7 +258,8 @@ export function listUndoneChanges(
   const neverBackedUp = new Set(
     records
       .filter(
-        ({ act, at, isVerified }) => ['wrap.store', 'secret.write'].includes(act) && isVerified && at > backupBefore,
+        ({ act, at, isVerified }) =>
+          ['wrap.store', 'link.create', 'secret.write'].includes(act) && isVerified && at > backupBefore,
       )
       .map(({ obj }) => obj),
   );

@@ -66,9 +66,11 @@ afterEach(async () => {
 });
 
 describe('letterlock dev', () => {
-  test('prints three commands that wrap a secret, open it, and fail to open it again', async () => {
-    const [wrap, open, again, ...others] = extractCommands(dev.instructions);
+  test('prints commands that create a link, wrap a secret, open it, and fail to open it again', async () => {
+    const [send, wrap, open, again, ...others] = extractCommands(dev.instructions);
     expect(others).toEqual([]);
+    const [, link] = /^link +(\S+)/.exec((await sh(send!)).stdout) ?? [];
+    expect((await fetch(link!)).status).toBe(200);
     // The dev profiles must override variables that point at another service.
     const environment = { LETTERLOCK_ADDRESS: 'https://localhost:1', LETTERLOCK_KEY: 'none.key' };
     const { stdout, stderr } = await sh(`${wrap}\n${open}\necho "status $?"\n${again}\necho "status $?"`, environment);

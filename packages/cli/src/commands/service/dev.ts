@@ -30,7 +30,11 @@ const people = {
 } as const;
 
 /** The default port of each listener. If a default port is taken, a free port is used instead. */
-const defaultPorts: Readonly<Record<string, number>> = { 'listen.direct': 8443, 'listen.health': 9090 };
+const defaultPorts: Readonly<Record<string, number>> = {
+  'listen.direct': 8443,
+  'listen.web': 8480,
+  'listen.health': 9090,
+};
 
 export const devCommand = defineCommand({
   description:
@@ -103,7 +107,7 @@ async function start(context: Context, folder: string, port: number | undefined)
   const { loadConfig } = await import('@letterlock/server/config');
   const { startServer } = await import('@letterlock/server/main');
   const ports: Record<string, number> =
-    port === undefined ? { ...defaultPorts } : { 'listen.direct': port, 'listen.health': 0 };
+    port === undefined ? { ...defaultPorts } : { 'listen.direct': port, 'listen.web': 0, 'listen.health': 0 };
   for (;;) {
     const flags = {
       'trust-domain': 'dev.example',
@@ -159,7 +163,11 @@ function formatInstructions({ origin, healthOrigin, bootFingerprint }: RunningSe
   const [alice, bob, ben] = ['alice', 'bob', 'ben'].map(getDevProfileName);
   return `Letterlock runs on ${origin}, and its metrics on ${healthOrigin}/metrics. Ctrl-C stops it and erases its secrets.
 
-Try this in another terminal. Alice sends Bob a one-time secret, so his second attempt to open it fails.
+Try this in another terminal. Alice sends a secret to your browser: open the link, and paste the page's code.
+
+  echo "hello, browser" | letterlock send --profile ${alice}
+
+Alice can also send Bob a one-time secret without a browser. His second attempt to open it fails.
 
   ID=$(echo "my first secret" | letterlock wrap --to bob --path ${path} --profile ${alice} --quiet)
   letterlock open $ID --profile ${bob}

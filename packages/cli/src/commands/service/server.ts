@@ -74,6 +74,7 @@ function printServerSummary(context: Context, server: RunningServer, trustDomain
   context.output.noteRows([
     ['address', server.origin],
     ['health', server.healthOrigin ?? 'off'],
+    ['web page', server.pageUrl],
     ['trust domain', trustDomain],
     ['fingerprint', server.fingerprint ?? 'none before "letterlock init"'],
     ['boot', server.bootFingerprint],
