@@ -218,6 +218,45 @@ policies:
   # ServiceAccount to a binding. `auto` does this if the cluster serves that resource, as Kubernetes 1.36 does. `helm
   # template` cannot detect the resource without `--api-versions`, so set `true` there. It requires `policies.enabled`
   shareWithAddedServiceAccounts: auto
+# The page on which people without an identity receive and submit secrets. See
+# docs/how-to/send-and-request-with-links.md
+web:
+  # Turn on the web listener, so that `letterlock send` and `letterlock request` work
+  enabled: false
+  # The origin at which browsers reach the web listener, such as `https://secrets.example.com`. Links contain it, and
+  # its host becomes the host of the Ingress
+  origin: ""
+  # The URL of a copy of the page's static files that you host elsewhere. If this is set, links point there, and the
+  # service does not serve the page
+  pageUrl: ""
+  # The number of proxies in front of the listener that append to `X-Forwarded-For`, which is used only for rate limits.
+  # Default: 1 with the chart's Ingress, and otherwise 0
+  proxies:
+  # The number of requests about links that one address may send to one replica in a minute
+  requestsPerMinute: 600
+  # A Secret with `tls.crt` and `tls.key`, with which the listener serves HTTPS instead of plain HTTP. An Ingress must
+  # then be configured to use HTTPS for its backend
+  certificateSecret: ""
+  # The sources that the NetworkPolicy admits to the listener, such as the namespace of your ingress controller. If the
+  # list is empty, every source is admitted
+  from: []
+  # The Service letterlock-web
+  service:
+    # The type of the Service
+    type: ClusterIP
+    # Annotations of the Service
+    annotations: {}
+  # The Ingress letterlock-web, which terminates TLS
+  ingress:
+    # Create the Ingress. Turn this off to route to the Service in another way
+    enabled: true
+    # The IngressClass. If this is empty, the cluster's default class is used
+    className: ""
+    # The Secret with the certificate for the host of `web.origin`. If this is empty, the ingress controller chooses the
+    # certificate
+    tlsSecret: ""
+    # Annotations of the Ingress, such as those for cert-manager
+    annotations: {}
 # How the CLI reaches the service when no address is configured: through `kubectl port-forward`
 kubectlAccess:
   # The Kubernetes groups whose members may read the server pods and forward ports to them. The service still

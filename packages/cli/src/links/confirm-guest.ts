@@ -36,7 +36,11 @@ export function confirmGuest(context: Context, connected: Connected, id: string,
     using terminal = openTerminal(context, next);
     await using _ = warnWhenFull(context, connected, id);
     for (;;) {
-      const code = parseConfirmationCode(await ask(terminal, 'Code (Ctrl-C to finish later)', next));
+      const typed = await ask(terminal, 'Code (Ctrl-C to finish later)', next).catch((error: unknown) => {
+        terminal.write('\n');
+        throw error;
+      });
+      const code = parseConfirmationCode(typed);
       const link = code === undefined ? undefined : await confirm(code).catch(ignoreMismatch);
       if (link !== undefined) return link;
       terminal.write(

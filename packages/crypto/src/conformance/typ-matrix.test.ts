@@ -5,6 +5,7 @@
  */
 import { describe, expect, test } from '@jest/globals';
 import {
+  guestClaims,
   isProblemError,
   parseJwe,
   parseJws,
@@ -79,6 +80,7 @@ const signedAs = (jwsTyp: JwsTyp): string => signJws({ typ: jwsTyp, key: signer,
 const objects: Readonly<Record<Typ, string>> = {
   [typ.keyset]: createKeyset({ sig: signer, enc, seq: 1, iat: 1 }),
   [typ.proof]: createProof({ key: signer, method: 'GET', target: 'https://a/v1/x', bodyHash: hash, nonce, iat: 1 }),
+  [typ.guest]: signJws({ typ: typ.guest, key: signer, claims: { act: 'open', id: inst } }),
   [typ.envelope]: sealed.envelope.sig,
   [typ.delivery]: signJws({ typ: typ.delivery, key: signer, claims: { ...delivered.claims } }),
   [typ.receipt]: signReceipt(signer, { at: 1, eh: hash, id: inst, ph: hash, rev: 1, st: 'STORED' }),
@@ -151,6 +153,7 @@ const verifiers: Readonly<Record<Typ, (compact: string) => unknown>> = {
   },
   [typ.unseal]: openSigned(typ.unseal, unsealClaims),
   [typ.transcript]: openSigned(typ.transcript, transcriptClaims),
+  [typ.guest]: (compact) => openJws(compact, { typ: typ.guest, key: verifier, claims: guestClaims }),
   [typ.boot]: (compact) => readBoot(compact),
   [typ.peer]: (compact) => verifyPeerStatement(compact, verifier),
   [typ.release]: (compact) => readRelease(compact),
