@@ -1,6 +1,7 @@
 --- # networking.k8s.io/v1 NetworkPolicy letterlock-system/letterlock-server
 # everything:
 #+ /spec/policyTypes: "Egress"
+#+ /spec/ingress: {"ports":[{"port":8080,"protocol":"TCP"}],"from":[{"namespaceSelector":{"matchLabels":{"role":"ingress"}}}]}
 #+ /spec/ingress: {"from":[{"podSelector":{}}]}
 #+ /spec/egress: [{"ports":[{"port":443,"protocol":"TCP"}]}]
 --- # networking.k8s.io/v1 NetworkPolicy letterlock-system/letterlock-webhook-ca
@@ -145,7 +146,13 @@
 #+ /spec/template/spec/containers/server/env/LETTERLOCK_KUBERNETES_AGENT_IMAGE/value: "registry.example/team/letterlock-agent:2"
 #+ /spec/template/spec/containers/server/env/LETTERLOCK_KUBERNETES_AGENT_DIGESTS/value: "sha256:bbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbb"
 #+ /spec/template/spec/containers/server/env/LETTERLOCK_KUBERNETES_AGENT_FORMER_IMAGES/value: "registry.example/team/letterlock-agent:1"
+#+ /spec/template/spec/containers/server/env/LETTERLOCK_LISTEN_WEB: {"name":"LETTERLOCK_LISTEN_WEB","value":"0.0.0.0:8080"}
+#+ /spec/template/spec/containers/server/env/LETTERLOCK_WEB_ORIGIN: {"name":"LETTERLOCK_WEB_ORIGIN","value":"https://links.example.com"}
+#+ /spec/template/spec/containers/server/env/LETTERLOCK_WEB_PROXIES: {"name":"LETTERLOCK_WEB_PROXIES","value":"2"}
+#+ /spec/template/spec/containers/server/env/LETTERLOCK_WEB_REQUESTS_PER_MINUTE: {"name":"LETTERLOCK_WEB_REQUESTS_PER_MINUTE","value":"600"}
+#+ /spec/template/spec/containers/server/env/LETTERLOCK_WEB_PAGE_URL: {"name":"LETTERLOCK_WEB_PAGE_URL","value":"https://static.example.com/letterlock/"}
 #+ /spec/template/spec/containers/server/env/TZ: {"name":"TZ","value":"UTC"}
+#+ /spec/template/spec/containers/server/ports/web: {"name":"web","containerPort":8080}
 #+ /spec/template/spec/containers/server/livenessProbe/periodSeconds: 20
 #+ /spec/template/spec/containers/server/readinessProbe/timeoutSeconds: 2
 #+ /spec/template/spec/containers/server/volumeMounts/webhook: {"name":"webhook","mountPath":"/etc/letterlock/webhook","readOnly":true}
@@ -569,6 +576,10 @@ spec: { clusterIP: None, publishNotReadyAddresses: true, selector: { <<: letterl
 # everything:
 metadata: { labels: { <<: letterlock.labels, app.kubernetes.io/component: unsealer } }
 spec: { clusterIP: None, selector: { <<: letterlock.selector, app.kubernetes.io/component: unsealer }, ports: [ { name: health, port: 9090, targetPort: health } ] }
+--- # v1 Service letterlock-system/letterlock-web
+# everything:
+metadata: { labels: { <<: letterlock.labels } }
+spec: { type: ClusterIP, selector: { <<: letterlock.selector, app.kubernetes.io/component: server }, ports: [ { name: web, port: 80, targetPort: web, appProtocol: http } ] }
 --- # apps/v1 Deployment letterlock-system/letterlock-publisher
 # everything:
 metadata: { labels: { <<: letterlock.labels } }
@@ -654,6 +665,13 @@ spec:
           securityContext: { allowPrivilegeEscalation: false, capabilities: { drop: [ ALL ] }, privileged: false, readOnlyRootFilesystem: true }
           volumeMounts: [ { name: key, mountPath: /etc/letterlock/key, readOnly: true } ]
       volumes: [ { name: key, secret: { secretName: letterlock-unsealer, defaultMode: 440 } } ]
+--- # networking.k8s.io/v1 Ingress letterlock-system/letterlock-web
+# everything:
+metadata: { labels: { <<: letterlock.labels }, annotations: { example.com/note: x } }
+spec:
+  ingressClassName: traefik
+  tls: [ { hosts: [ links.example.com ], secretName: links-tls } ]
+  rules: [ { host: links.example.com, http: { paths: [ { path: /, pathType: Prefix, backend: { service: { name: letterlock-web, port: { name: web } } } } ] } } ]
 --- # monitoring.coreos.com/v1 PrometheusRule letterlock-system/letterlock
 # everything:
 { metadata: { labels: { <<: letterlock.labels, release: prometheus } }, spec: files/alerts.yaml }

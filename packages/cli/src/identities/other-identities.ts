@@ -165,7 +165,7 @@ export function checkWrapId(id: string): string {
     throw createUsageError(
       'Cannot use the wrap id: it must be 22 characters of base64url',
       /^https?:/.test(id)
-        ? 'the commands for links are in "letterlock link --help"'
+        ? 'use a link with "letterlock link open LINK" or "letterlock link revoke LINK"'
         : 'copy it from the output of "letterlock wrap"',
     );
   return id;

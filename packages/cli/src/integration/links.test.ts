@@ -103,7 +103,10 @@ test('a requested file arrives once, with the warning that its sender is not aut
   const url = await readMatch(child, 'stdout', /http\S+(?=\n)/);
   using home = createHome();
   writeFileSync(home.path('api.key'), 'sk-123');
-  expect(await runCli(['link', 'submit', url, '--file', 'api.key'], { home })).toMatchObject({ status: 0 });
+  expect(await runCli(['link', 'submit', url, '--file', 'api.key'], { home })).toMatchObject({
+    status: 0,
+    stderr: expect.stringMatching(/API key\n.*uses the name "alice"/),
+  });
   expect(await exited).toMatchObject({ status: 0, stderr: expect.stringContaining('sender is not authenticated') });
   expect(readFileSync(service.home.path('received'), 'utf8')).toBe('sk-123');
   expect((await visit(url).view()).state).toBe('OPENED');

@@ -53,7 +53,9 @@ async function fetchDocument<T>(
   const timer = setTimeout(abort, timeoutMilliseconds);
   cancel?.addEventListener('abort', abort);
   try {
-    response = await fetch(url, { ...init, credentials: 'omit', redirect: 'error', signal: request.signal });
+    // With the page's policy `no-referrer`, some browsers would send `Origin: null`, which the service refuses.
+    const rules = { credentials: 'omit', redirect: 'error', referrerPolicy: 'strict-origin' } as const;
+    response = await fetch(url, { ...init, ...rules, signal: request.signal });
     text = await response.text();
   } catch (cause) {
     cancel?.throwIfAborted();

@@ -2,7 +2,6 @@
  * Performs the requests of a link's guest, and verifies each response against the link's token
  * (docs/protocol.md#73-links).
  * @module
- * @mutated
  */
 import {
   buildCodeInput,

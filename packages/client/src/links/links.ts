@@ -164,8 +164,8 @@ async function describeNewLink(
     throw new RangeError(
       `Cannot create the link: expiresInSeconds must be an integer from 1 to ${lifetimes.onceMaximum}`,
     );
-  const { signingKey, openingKeys, keyset } = session.requireIdentity();
-  const name = keyset === undefined ? undefined : verifyKeyset(keyset).name;
+  const { signingKey, openingKeys } = session.requireIdentity();
+  const name = kind === 'invite' ? undefined : await findOwnName(session, deadline);
   const iat = await session.serverSeconds(deadline);
   for (;;) {
     const descriptor: LinkDescriptor = {
@@ -186,6 +186,16 @@ async function describeNewLink(
   }
 }
 
+/** Returns the display name in the identity's keyset. A key file holds no keyset, so it may have to be fetched. */
+async function findOwnName(session: Session, deadline: Deadline): Promise<string | undefined> {
+  const { id, keyset } = session.requireIdentity();
+  const jws =
+    keyset ??
+    (await sendRequest(session, { route: 'identity', segments: { id } }, deadline).catch(ignoreUnknown))?.value.keyset;
+  const own = jws === undefined ? undefined : await verifyIntegrity('keyset', () => verifyKeyset(jws));
+  return own?.id === id ? own.name : undefined;
+}
+
 async function storeLink(
   session: Session,
   { id, descriptor }: Pick<Link, 'id' | 'descriptor'>,
@@ -193,6 +203,12 @@ async function storeLink(
   deadline: Deadline,
 ): Promise<Link> {
   return readLink(await sendRequest(session, { route: 'createLink', body: { ...members, descriptor } }, deadline), id);
+}
+
+/** Ignores the error for an admin, who has no keyset, so that the service can explain why admins may not send. */
+function ignoreUnknown(error: unknown): undefined {
+  if (error instanceof LetterlockError && error.code === 'not_found') return undefined;
+  throw error;
 }
 
 function createRefusal(reason: string, detail: string): LetterlockError {

@@ -284,6 +284,13 @@ describe('the end of a link', () => {
     }
   });
 
+  test('revoking the owner stops a confirmed secret that was not fetched yet', async () => {
+    const world = new LinkWorld();
+    const link = await confirmSend(world);
+    world.setKeyset(owner, undefined);
+    await expect(world.visit(link, guest, 'open')).rejects.toMatchObject({ members: { st: 'REVOKED' } });
+  });
+
   test('an expired link is refused at once, loses its secret in a sweep, and is forgotten a week later', async () => {
     const world = new LinkWorld();
     const link = await confirmSend(world);

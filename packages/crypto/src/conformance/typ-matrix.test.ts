@@ -188,7 +188,7 @@ async function accepts(wanted: Typ, compact: string): Promise<boolean> {
 describe('the typ keeps objects apart', () => {
   test('the matrix holds every type of the registry', () => {
     expect(typs.toSorted()).toEqual(Object.values(typ).toSorted());
-    expect(new Set(Object.values(typ)).size).toBe(25);
+    expect(new Set(Object.values(typ)).size).toBe(26);
   });
 
   test.each(typs.flatMap((given) => typs.map((wanted) => ({ given, wanted }))))(

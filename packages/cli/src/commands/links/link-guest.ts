@@ -1,4 +1,4 @@
-/** `letterlock link open` and `letterlock link submit`: use a link from the command line instead of a browser. @module */
+/** `letterlock link open` and `link submit`: use a link from the command line instead of a browser. @module */
 import { basename } from 'node:path';
 import { connect } from '../../connection/connect.ts';
 import { createUsageError } from '../../errors/exit-status.ts';
@@ -20,7 +20,7 @@ export const linkOpenCommand = defineCommand({
   arguments: { '<link>': 'a link that was sent to you, or the id of a link that you created to request a secret' },
   options: deliveryOptions,
   examples: {
-    "letterlock link open 'https://secrets.example.com/#RUNJ5CLwUpcZHq0T4h09tSDlq-9SBV5JZLgvshP1k6E' --out db.pem":
+    'letterlock link open https://secrets.example.com/#RUNJ5CLwUpcZHq0T4h09tSDlq-9SBV5JZLgvshP1k6E --out db.pem':
       'receive a secret without a browser',
     'letterlock link open iTM3E3-mXIFyJ2MKOjYShQ --out api.key': 'open the secret that you requested',
   },
@@ -57,7 +57,7 @@ export const linkSubmitCommand = defineCommand({
   arguments: { '<link>': 'the link that was sent to you' },
   options: secretFileOption,
   examples: {
-    "letterlock link submit 'https://secrets.example.com/#RUNJ5CLwUpcZHq0T4h09tSDlq-9SBV5JZLgvshP1k6E' --file api.key":
+    'letterlock link submit https://secrets.example.com/#RUNJ5CLwUpcZHq0T4h09tSDlq-9SBV5JZLgvshP1k6E --file api.key':
       'answer a request without a browser',
   },
   async run(context, { arguments: [input = ''], options: { file } }) {

@@ -30,7 +30,7 @@ export const linkListCommand = defineCommand({
 export const linkStatusCommand = defineCommand({
   description:
     'Shows the state of a link that you created, and how many browsers have opened it. Once a secret was sent, the JSON ' +
-    'output holds the receipt, which "letterlock receipt" verifies.',
+    'output holds the receipt, which "letterlock receipt FILE" verifies.',
   arguments: linkArgument,
   examples: {
     'letterlock link status iTM3E3-mXIFyJ2MKOjYShQ': 'see whether the secret was opened',

@@ -18,7 +18,7 @@ export const requestCommand = defineCommand({
   description:
     'Prints a link at which another person pastes text or chooses a file. Their browser encrypts the secret to your ' +
     'key, which the link pins. The link accepts one secret, and you open it once.\n\n' +
-    `${unauthenticatedNote} You can press Ctrl-C, and open the secret later with "letterlock link open".`,
+    `${unauthenticatedNote} You can press Ctrl-C, and open the secret later with "letterlock link open ID".`,
   arguments: { '[label]': 'what you are asking for; the label is not encrypted, and anyone who has the link sees it' },
   options: {
     ...deliveryOptions,
@@ -33,7 +33,7 @@ export const requestCommand = defineCommand({
   async run(context, { arguments: [label], options: flags }) {
     const { page, ...settings } = parseNewLink(flags, label);
     if (!flags.wait && flags.out !== undefined)
-      throw createUsageError('Cannot use --out with --no-wait', 'give --out to "letterlock link open" later');
+      throw createUsageError('Cannot use --out with --no-wait', 'give --out to "letterlock link open ID" later');
     const isWaiting = flags.wait && (flags.out !== undefined || (isWatched() && context.terminal.isInteractive));
     if (isWaiting) refuseContentInJson(context, 'wait for the secret', flags.out);
     using delivery = isWaiting ? chooseDelivery(context, { ...flags, ack: true }) : undefined;

@@ -35,7 +35,7 @@ export const sendCommand = defineCommand({
     'Prints a link that contains no secret and gives no access by itself. The recipient opens the link in a browser, ' +
     'and sends you the code that the page shows. You paste the code, and this command encrypts the secret to that ' +
     'browser. Make sure that the code comes from the recipient: it is not secret, but it decides who gets the secret.\n\n' +
-    'You can press Ctrl-C, and finish later with "letterlock link confirm". Until then, the service stores the secret ' +
+    'You can press Ctrl-C, and finish later with "letterlock link confirm ID CODE". Until then, the service stores the secret ' +
     'encrypted to your own key. The secret comes from --file, standard input or a prompt.',
   options,
   examples: {
