@@ -118,7 +118,16 @@ const serverAssembly: Layer = {
 
 const serverFolders: Readonly<Record<string, Layer>> = { ...serverComponents, assembly: serverAssembly };
 
-const cliModules = [protocol, crypto, client, '@letterlock/keeper', ...allOfNode, 'commander', 'yaml'];
+const cliModules = [
+  protocol,
+  crypto,
+  client,
+  `${client}/guest`,
+  '@letterlock/keeper',
+  ...allOfNode,
+  'commander',
+  'yaml',
+];
 const keeperModules = [protocol, crypto, client, `${core}/injection`, `${core}/binding`, ...allOfNode];
 
 /** The files that no program ships. The import table does not apply to them. */

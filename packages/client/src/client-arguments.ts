@@ -118,6 +118,11 @@ export const methods = {
   createInvitation: {
     options: optional(options<InvitationOptions>({ ...linkMembers, grants: optional(kinds.promisedGrants) })),
   },
+  confirmInvitation: {
+    ...onLink,
+    options: options<ConfirmLinkOptions>({ ...callMembers, code: kinds.confirmationCode }),
+  },
+  acceptInvitation: { token: kinds.hash, options: callOptions },
   listLinks: { options: callOptions },
   linkStatus: onLink,
   confirmLink: { ...onLink, options: options<ConfirmLinkOptions>({ ...callMembers, code: kinds.confirmationCode }) },

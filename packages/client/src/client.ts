@@ -35,6 +35,8 @@ import {
   type BindingTarget,
   type ExpectedHolders,
 } from './bindings/key-holders.ts';
+import { acceptInvitation, type JoinProgress } from './invitations/accept-invitation.ts';
+import { confirmInvitation, type ConfirmedInvitation } from './invitations/confirm-invitation.ts';
 import * as links from './links/links.ts';
 import type { Link } from './links/read-link.ts';
 import type { Receipt } from './session/receipts.ts';
@@ -255,6 +257,30 @@ export class LetterlockClient implements Disposable {
   async createInvitation(options: links.InvitationOptions = {}): Promise<Link> {
     const { label, grants, expiresInSeconds } = options;
     return links.createEmptyLink(this.#session, 'invite', { label, grants, expiresInSeconds }, new Deadline(options));
+  }
+
+  /**
+   * Admits the invited person whose keys have this code, and creates the grants that the invitation promises. An
+   * unexpired grant that the person already has on the same path is kept. After an interruption, call this method again
+   * with the same code. A timeout applies to each request.
+   * @throws The errors of `confirmLink` and `operate`.
+   * @throws LetterlockError 'denied' with the reason `quorum_needed` if the service demands more admins' signatures.
+   */
+  async confirmInvitation(id: string, options: links.ConfirmLinkOptions): Promise<ConfirmedInvitation> {
+    return confirmInvitation(this, id, options);
+  }
+
+  /**
+   * Asks to join with this client's identity, and registers the identity once the admin has confirmed its code. Call
+   * this method until the state is `joined`, always with the same keyset. A timeout applies to each request.
+   * @param token - The token from `parseInvitation`. The client must pin that invitation's fingerprint.
+   * @throws LetterlockError 'not_found', 'gone', 'already_claimed', or 'conflict' if too many keys have asked.
+   */
+  async acceptInvitation(token: string, options: CallOptions = {}): Promise<JoinProgress> {
+    const { signingKey } = this.#session.requireIdentity();
+    const keyset = this.#session.requireKeyset('register');
+    const { fingerprint } = await this.#session.server(new Deadline(options));
+    return acceptInvitation(this, { signingKey, keyset, fingerprint }, token, options);
   }
 
   /** Returns this identity's links, newest first. A finished link is listed until a week after its expiry at most. */

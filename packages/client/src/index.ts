@@ -156,3 +156,6 @@ export type {
   SubmittedSecret,
 } from './links/links.ts';
 export type { Link, LinkGuest } from './links/read-link.ts';
+export type { JoinProgress } from './invitations/accept-invitation.ts';
+export type { ConfirmedInvitation } from './invitations/confirm-invitation.ts';
+export { formatInvitation, parseInvitation, type Invitation } from './invitations/invitation-text.ts';

@@ -13,6 +13,7 @@ import { publicKeyFileSignatures } from './envelopes/public-key-file.ts';
 import { verificationSignatures } from './envelopes/verify-secret-envelope.ts';
 import { identitySignatures } from './identities/identity.ts';
 import { keyFileSignatures } from './identities/key-file.ts';
+import { invitationSignatures } from './invitations/invitation-text.ts';
 import { secretSignatures } from './secrets/encrypt-secret.ts';
 import { nextVersionSignatures } from './secrets/next-version.ts';
 import { inspectionSignatures } from './session/inspect-server.ts';
@@ -41,6 +42,7 @@ const functions: Readonly<Record<FunctionName, Signature>> = {
   ...bindingSecretSignatures,
   ...identitySignatures,
   ...inspectionSignatures,
+  ...invitationSignatures,
   ...keyFileSignatures,
   ...nextVersionSignatures,
   ...readerProofSignatures,
@@ -117,6 +119,7 @@ const examples = new Map<string, readonly unknown[]>(
       [kinds.linkLabel, 'é'.repeat(128), 'é'.repeat(129), ...badText],
       [kinds.confirmationCode, '7gq4 m2xd-9KTB-WORE', '7GQ4-M2XD', malformed],
       [kinds.promisedGrants, [{ path: 'a', verbs: ['read'] }], {}, [marker]],
+      [kinds.origins, ['https://a.example'], 'https://a.example', [7]],
       [kinds.chosenId, wrapId, malformed, 'B'.repeat(22)],
       [kinds.hash, identity.id, malformed],
       [kinds.hashes, [identity.id], [malformed]],

@@ -31,6 +31,19 @@ export function confirmGuest(context: Context, connected: Connected, id: string,
     const next = `finish with: ${suggest(`link confirm ${id} --trust-first-browser`)}`;
     return explainInterruption(context, next, async () => confirm(await waitForFirstCode(context, connected, id)));
   }
+  return askForCode(context, connected, id, confirm);
+}
+
+/**
+ * Prompts for a code until `confirm` accepts one, and returns the result of `confirm`.
+ * @throws A usage error if there is no terminal, and every error of `confirm` except a mismatch of the code.
+ */
+export function askForCode<T>(
+  context: Context,
+  connected: Connected,
+  id: string,
+  confirm: (code: string) => Promise<T>,
+): Promise<T> {
   const next = `finish with: ${suggest(`link confirm ${id} CODE`)}`;
   return explainInterruption(context, next, async () => {
     using terminal = openTerminal(context, next);
@@ -41,8 +54,8 @@ export function confirmGuest(context: Context, connected: Connected, id: string,
         throw error;
       });
       const code = parseConfirmationCode(typed);
-      const link = code === undefined ? undefined : await confirm(code).catch(ignoreMismatch);
-      if (link !== undefined) return link;
+      const result = code === undefined ? undefined : await confirm(code).catch(ignoreMismatch);
+      if (result !== undefined) return result;
       terminal.write(
         code === undefined
           ? 'A code has 16 letters and digits, such as 7GQ4-M2XD-9KTB-W0RE.\n'

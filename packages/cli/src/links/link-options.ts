@@ -1,4 +1,5 @@
 /** Parses the arguments and options that the commands for links share. @module */
+import { parseInvitation } from '@letterlock/client';
 import { sha256 } from '@letterlock/crypto';
 import {
   buildLinkIdInput,
@@ -27,7 +28,7 @@ export const trustFirstOption = {
     'skip the code, and send the secret to the first browser that asks for it; anyone who sees the link before the recipient uses it can then take the secret, and so can a compromised service',
 } as const;
 
-export const linkArgument = { '<link>': 'the link, or its id' } as const;
+export const linkArgument = { '<link>': 'the link or invitation, or its id' } as const;
 
 /** Parses the options of a new link, so that mistakes are reported before the secret is read. */
 export function parseNewLink(
@@ -56,13 +57,20 @@ export function isLinkId(input: string): boolean {
   return /^[\w-]{21}[AQgw]$/.test(input);
 }
 
-/** Returns the id of a link that is given as its URL or its id. */
+/** Returns the id of a link that is given as its URL, as the text of an invitation, or as its id. */
 export function parseLinkId(input: string): string {
-  return isLinkId(input) ? input : toLinkId(sha256(buildLinkIdInput(parseLink(input).token)));
+  return isLinkId(input)
+    ? input
+    : toLinkId(sha256(buildLinkIdInput((parseInvitation(input) ?? parseLink(input)).token)));
 }
 
 /** Splits a link into the URL of its page and its token. Throws a usage error if the link is incomplete or insecure. */
 export function parseLink(input: string): { readonly pageUrl: string; readonly token: string } {
+  if (input.trim().startsWith('letterlock:'))
+    throw createUsageError(
+      'Cannot use the link: it is an invitation, or a part of one',
+      'give all of it to "letterlock join INVITATION"',
+    );
   const link = parseLinkUrl(input.trim());
   const url = URL.parse(link?.pageUrl ?? '');
   if (link === undefined || url === null) {

@@ -57,8 +57,9 @@ const synonymsByCommand: Readonly<Record<string, string>> = {
   'import secret': 'migrate',
   'key show':
     'whoami id fingerprint export pubkey public-key list-keys key-get key-list key-ls key-export key-id key-view key-read',
-  'identity register': 'register enroll enrol join identity-add identity-create identity-new identity-put',
-  'identity admit': 'admit invite identity-allow identity-invite identity-approve',
+  'identity register': 'register enroll enrol identity-add identity-create identity-new identity-put',
+  'identity admit': 'admit identity-allow identity-approve',
+  invite: 'identity-invite invitation onboard',
   'identity list': 'people users recipients identities identity-ls',
   'identity show': 'identity-get identity-read identity-pin identity-view',
   'identity rotate': 'rotate rotate-key identity-update identity-renew key-rotate',

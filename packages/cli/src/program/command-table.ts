@@ -214,6 +214,14 @@ const commandTable: CommandTable = {
       summary: 'Create a TLS client certificate for your key',
       load: async () => (await import('../commands/identities/key.ts')).keyCertificateCommand,
     },
+    invite: {
+      summary: 'Invite a person to join, with their grants (admins only)',
+      load: async () => (await import('../commands/identities/invite.ts')).inviteCommand,
+    },
+    join: {
+      summary: 'Accept an invitation: create your key and save a profile',
+      load: async () => (await import('../commands/identities/join.ts')).joinCommand,
+    },
     'identity register': {
       summary: 'Register your key with the service',
       load: async () => (await import('../commands/identities/identity.ts')).identityRegisterCommand,

@@ -28,6 +28,8 @@ export interface Context {
   readonly environment: Environment;
   /** Whether the command runs as `kubectl letterlock`. */
   readonly isKubectlPlugin: boolean;
+  /** The global options as the user typed them, for a command that creates a profile instead of using one. */
+  readonly givenOptions?: GlobalOptions;
   readonly folders: Folders;
   readonly knownServers: KnownServersFile;
   readonly knownIdentities: KnownIdentitiesFile;
@@ -103,6 +105,7 @@ export function createProcessContext(options: GlobalOptions, signals: Signals, i
     input: process.stdin,
     environment,
     isKubectlPlugin,
+    givenOptions: options,
     ...openLocalFiles(folders, warn),
     signal: signals.interrupted,
     serve: (reopen) => signals.serve(reopen),

@@ -2,6 +2,7 @@
 import type { Link } from '@letterlock/client';
 import { limits } from '@letterlock/protocol';
 import { connect } from '../../connection/connect.ts';
+import { suggest } from '../../errors/suggested-commands.ts';
 import { describeLinkState, explainOwnerRefusal, printLink } from '../../links/describe-link.ts';
 import { linkArgument, parseLinkId } from '../../links/link-options.ts';
 import { defineCommand } from '../../program/command.ts';
@@ -48,7 +49,11 @@ export const linkRevokeCommand = defineCommand({
   arguments: linkArgument,
   examples: { 'letterlock link revoke iTM3E3-mXIFyJ2MKOjYShQ': 'make sure that the link no longer works' },
   async run(context, { arguments: [input = ''] }) {
-    const { state } = await callAndPrint(context, input, 'revokeLink');
+    const { state, descriptor, chosen } = await callAndPrint(context, input, 'revokeLink');
+    if (descriptor.kind === 'invite' && chosen !== undefined)
+      context.output.warn(
+        `A key had already been confirmed, and keeps its admission and its grants. Withdraw them with: ${suggest(`identity revoke ${chosen.keyset.id}`)}`,
+      );
     if (state === 'BURNED') context.output.warn('The secret had already been fetched, so it may have been read.');
   },
 });

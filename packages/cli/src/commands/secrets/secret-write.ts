@@ -67,7 +67,7 @@ export const secretWriteCommand = defineCommand({
     'readers of the previous version unless you give --same-readers, and a warning names the readers who lose ' +
     'access.\n\n' +
     'With --from-literal, --from-file, --from-env-file or --generate, the secret consists of keys and values. The ' +
-    'new version has only the given keys; "letterlock secret update" changes single keys.\n\n' +
+    'new version has only the given keys; "letterlock secret update PATH" changes single keys.\n\n' +
     'With --binding, the secret is for the pods of a SecretBinding, and a writer that the binding lists needs no ' +
     'grant. By default, the service holds the key, so a compromised service can read the secret, and so can a ' +
     "quorum of admins with a copy of the store. A binding's secret that opens only once has no versions.\n\n" +
