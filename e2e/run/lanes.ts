@@ -85,6 +85,7 @@ export const storiesOutsideCi: readonly string[] = [
   '13-restarts',
   '14-keepers',
   '15-liar',
+  '16-as-secret',
   '17-publish',
   '18-secret-problems',
   '19-kubectl-only',

@@ -20,6 +20,7 @@ const allowed: Readonly<Record<string, string>> = {
   'core/src/workloads/binding-keys/retained-bindings.ts': 'estimates the end of a retention period for a listing',
   'core/src/store/operation-ledger.ts': 'records when an operation was applied',
   'core/src/secrets/purge-secrets.ts': 'records when a version of an expired binding was destroyed',
+  'core/src/secrets/secret-sweeper.ts': 'decides when to scan again; only the certain time expires a version',
   'core/src/secrets/secrets.ts':
     'records when a version was written, read or destroyed, and decides the response to a reader',
   'core/src/workloads/status/agent-problems.ts':

@@ -86,6 +86,7 @@ const hashes: Readonly<Record<string, string>> = {
   'receipt.json': 'i6WxF2NnbngD0XyRI70_6CcjKAvcSHqed0SByT5USts',
   'share.json': 'aVIr1tLOTcTKs3Q353I2TQKpC05gPYwGlh4vRQQfXJA',
   'state.json': 'AfZsiQ0fuBPqw24VKnGed6rHZsSvMTiDQzjn2x46z8E',
+  'workload-certificates.json': 'RulPO03Tx-boIiL6nKJRJQt4H2Va-jqrg5PN4GnEaJA',
 };
 
 test('the released vector files are unchanged', () => {

@@ -14,15 +14,15 @@ const collectGarbage = runInNewContext('gc') as () => void;
 test('a server that has served a watch stream releases its session when it is sealed', async () => {
   await using resources = new AsyncDisposableStack();
   // The bindings' keys are signed with the instance key, so this service holds that key.
-  let bindingKeys: WeakRef<object> | undefined;
+  const unsealed = Promise.withResolvers<WeakRef<object>>();
   const fake = createFakeWorkloads({
-    unsealed: (services) => void (bindingKeys ??= services && new WeakRef(services.bindingKeys)),
+    unsealed: (services) => void (services && unsealed.resolve(new WeakRef(services.bindingKeys))),
   });
   fake.bindings.put(liveBinding());
   const grpc = resources.use(await createGrpcSettings());
   const server = await startTestServer({ ...grpc.flags, ...fake.flags }, { workloadPorts: fake.ports });
   resources.defer(() => server.close());
-  while (bindingKeys === undefined) await pause(20);
+  const bindingKeys = await unsealed.promise;
   const agent = resources.use((await enrolPod(server, fake)).watch(grpc.port));
   await agent.received(2);
 
