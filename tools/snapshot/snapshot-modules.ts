@@ -64,8 +64,13 @@ export class SnapshotModules {
   }
 
   #require(id: string): unknown {
-    if (!id.startsWith('./')) return requireBuiltin(id);
-    if (Object.hasOwn(this.#functions, basename(id))) return this.get(basename(id));
+    const isFile = id.startsWith('./');
+    if (isFile && Object.hasOwn(this.#functions, basename(id))) return this.get(basename(id));
+    if (!isFile && this.#findFolder === undefined) return requireBuiltin(id);
+    // Libraries on disk also call this function, through a helper of esbuild that is in the snapshot. They need the real
+    // modules: they call `node:assert` as a function, and expect an error for an optional package that is absent.
+    const builtin = process.getBuiltinModule(id);
+    if (builtin !== undefined) return builtin;
     this.#requireFromDisk ??= this.#createDiskLoader();
     return this.#requireFromDisk(id);
   }
