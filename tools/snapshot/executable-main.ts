@@ -2,13 +2,8 @@
 import { dirname, join } from 'node:path';
 import { startupSnapshot } from 'node:v8';
 import { loadProgram } from './load-program.ts';
-
-/** The first arguments that start a program whose code is not in the snapshot, and the file of that program. */
-const otherPrograms: ReadonlyMap<string | undefined, string> = new Map([
-  ['server', 'letterlock.js'],
-  ['dev', 'letterlock.js'],
-  ['pkcs12-child', 'pkcs12-child.js'],
-]);
+import { selectProgram } from './select-program.ts';
+import { importFile } from './top-level-await.ts';
 
 /**
  * Makes the embedded files readable, and returns the path of their folder `lib`. Node does this itself only for an
@@ -25,18 +20,10 @@ function mountAssets(): string {
   return join((files as typeof files & { mount(): string }).mount(), 'lib');
 }
 
-/** Imports an ES module. A plain `import()` does not work in the code of a snapshot. */
-function importFile(path: string): void {
-  const { constants, runInThisContext } = process.getBuiltinModule('node:vm');
-  runInThisContext(`import(${JSON.stringify(path)})`, {
-    importModuleDynamically: constants.USE_MAIN_CONTEXT_DEFAULT_LOADER,
-  });
-}
-
 const run = loadProgram();
 
 startupSnapshot.setDeserializeMainFunction(() => {
-  const other = otherPrograms.get(process.argv[2]);
+  const other = selectProgram(process.argv.slice(2));
   if (other === undefined) run(mountAssets);
   else importFile(join(mountAssets(), other));
 });

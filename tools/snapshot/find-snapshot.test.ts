@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
+import { selectProgram } from './select-program.ts';
 
 const isRoot = process.getuid?.() === 0;
 /** Root passes every permission check unless it drops its capabilities. */
@@ -20,7 +21,10 @@ function write(name: string, text: string): void {
   fs.writeFileSync(path(name), text, { mode: 0o755 });
 }
 
-/** Writes a Node that creates a fake snapshot, or prints its arguments and its standard input. */
+/**
+ * Writes a Node that creates a fake snapshot, or prints its arguments and its standard input. It refuses a snapshot
+ * whose first word has changed.
+ */
 function writeNode(version: string, beforeCreating = ''): void {
   write(
     'bin/node',
@@ -29,8 +33,15 @@ function writeNode(version: string, beforeCreating = ''): void {
       --version:) echo ${version} ;;
       --:*create-main.cjs)
         echo >>"${path('attempts')}"; cat; echo noise; echo noise >&2; ${beforeCreating}
-        file=$3; shift 3; echo 'snapshot of ${version}' >"$file"; echo "$(cksum <"$file") $*" >"$file.sum" ;;
-      *) echo "$*"; cat ;;
+        file=$3; shift 4; echo 'snapshot of ${version}' >"$file"; echo "20 $*" >"$file.record"
+        stat -c '%i-%s %n' "${path('libnode.so')}" >>"$file.record" ;;
+      *)
+        for word; do
+          case $word in --snapshot-blob=*)
+            file=\${word#*=}; read -r first _ <"$file"; [ "$first" = snapshot ] || exit 14; rm -f "$file.start-$$" ;;
+          esac
+        done
+        echo "$*"; cat ;;
     esac`,
   );
 }
@@ -42,6 +53,7 @@ beforeEach(() => {
   write('package/dist/npm/lib/letterlock.js', '');
   write('package/dist/npm/snapshot/id', 'first\n');
   write('attempts', '');
+  write('libnode.so', 'first');
   fs.mkdirSync(path('home'));
   writeNode('v26.1.0');
 });
@@ -50,9 +62,27 @@ afterEach(() => fs.rmSync(folder, { recursive: true, force: true }));
 const createEnvironment = (): NodeJS.ProcessEnv => ({ PATH: `${path('bin')}:/usr/bin:/bin`, HOME: path('home') });
 const countAttempts = (): number => fs.readFileSync(path('attempts')).length;
 
+function setModified(file: string, hoursAgo: number): void {
+  const time = new Date(Date.now() - hoursAgo * 3_600_000);
+  fs.utimesSync(file, time, time);
+}
+
+/** Replaces a file with a backdated file of the same size, as a package manager may do. */
+function replaceWithCopy(name: string): void {
+  fs.copyFileSync(path(name), path('copy'));
+  setModified(path('copy'), 24);
+  fs.renameSync(path('copy'), path(name));
+}
+
+/** Makes the snapshot older than one of Node's files, and newer than the other. */
+function overwriteAfter(snapshot: string, name: string): void {
+  for (const each of ['bin/node', 'libnode.so']) setModified(path(each), each === name ? 1 : 3);
+  setModified(snapshot, 2);
+}
+
 /** Runs the launcher, checks that the program ran undisturbed, and returns the snapshot that it started from. */
 function start(variables: NodeJS.ProcessEnv = {}, command = 'status'): string | undefined {
-  const { status, stdout, stderr } = spawnSync('env', [...withoutPrivileges, path(launcher), command], {
+  const { status, stdout, stderr } = spawnSync('env', [...withoutPrivileges, path(launcher), ...command.split(' ')], {
     cwd: folder,
     encoding: 'utf8',
     env: { ...createEnvironment(), ...variables },
@@ -66,6 +96,7 @@ function start(variables: NodeJS.ProcessEnv = {}, command = 'status'): string | 
 test('creates a snapshot in a private folder on the first run, and reuses it', () => {
   const first = start();
   expect(dirname(first!)).toBe(path(snapshots));
+  expect(fs.readdirSync(path(snapshots))).toHaveLength(2);
   expect(fs.statSync(path(snapshots)).mode & 0o777).toBe(0o700);
   expect(start()).toBe(first);
   expect(countAttempts()).toBe(1);
@@ -79,18 +110,57 @@ test('stores the snapshot below XDG_CACHE_HOME only if that path is absolute', (
 test.each([
   { name: 'Node has another version', change: () => writeNode('v26.2.0') },
   { name: 'Node is another build of the same version', change: () => writeNode('v26.1.0', ': longer') },
+  { name: 'Node was replaced by a file of the same size', change: () => replaceWithCopy('bin/node') },
+  { name: 'Node was overwritten', change: (file: string) => overwriteAfter(file, 'bin/node') },
+  { name: 'libnode was replaced by a file of the same size', change: () => replaceWithCopy('libnode.so') },
+  { name: 'libnode was overwritten', change: (file: string) => overwriteAfter(file, 'libnode.so') },
+  { name: 'the architecture differs', change: () => write('bin/uname', '#!/bin/sh\necho other') },
   { name: 'the program was updated', change: () => write('package/dist/npm/snapshot/id', 'second\n') },
   {
     name: "Node's options have changed",
     change: () => write(launcher, fs.readFileSync(path(launcher), 'utf8').replace('size=16', 'size=32')),
   },
   { name: 'the snapshot is truncated', change: (file: string) => fs.truncateSync(file, 5) },
-  { name: 'one byte of the snapshot differs', change: (file: string) => fs.writeFileSync(file, 'S', { flag: 'r+' }) },
-  { name: 'the checksum is missing', change: (file: string) => fs.rmSync(`${file}.sum`) },
+  { name: 'the record is missing', change: (file: string) => fs.rmSync(`${file}.record`) },
+  { name: 'the record is empty', change: (file: string) => fs.truncateSync(`${file}.record`) },
 ])('creates a new snapshot when $name', ({ change }) => {
   change(start()!);
   expect(fs.readFileSync(start()!, 'utf8')).toMatch(/^snapshot of v26\.\d\.0\n$/);
   expect(countAttempts()).toBe(2);
+});
+
+test('replaces a snapshot after Node has refused it once', () => {
+  fs.writeFileSync(start()!, 'S', { flag: 'r+' });
+  expect(spawnSync(path(launcher), ['status'], { env: createEnvironment() }).status).toBe(14);
+  expect(fs.readFileSync(start()!, 'utf8')).toBe('snapshot of v26.1.0\n');
+  expect(fs.readdirSync(path(snapshots))).toHaveLength(2);
+});
+
+test('replaces a refused snapshot when the next command has the same process id', () => {
+  const file = start()!;
+  fs.writeFileSync(file, 'S', { flag: 'r+' });
+  const script = 'true >"$1.start-$$"; exec "$0" status';
+  expect(spawnSync('sh', ['-c', script, path(launcher), file], { env: createEnvironment() }).status).toBe(0);
+  expect(countAttempts()).toBe(2);
+});
+
+test('retains a working snapshot after an interrupted start, and the marker of a start that is in progress', () => {
+  const file = start()!;
+  const markers = [spawnSync('true').pid, process.pid].map((pid) => `${file}.start-${pid}`);
+  for (const marker of markers) fs.writeFileSync(marker, '');
+  expect([start(), countAttempts()]).toEqual([file, 1]);
+  expect(markers.map((marker) => fs.existsSync(marker))).toEqual([false, true]);
+});
+
+test('uses a snapshot without cksum, and when a variable changes the unit of file sizes', () => {
+  write('bin/cksum', '#!/bin/sh\nexit 127');
+  expect(start({ BLOCK_SIZE: '1M' })).toBeDefined();
+});
+
+test('neither uses nor creates a snapshot when LETTERLOCK_SNAPSHOT is "off"', () => {
+  expect([start({ LETTERLOCK_SNAPSHOT: 'off' }), countAttempts()]).toEqual([undefined, 0]);
+  start();
+  expect(start({ LETTERLOCK_SNAPSHOT: 'off' })).toBeUndefined();
 });
 
 test.each([
@@ -103,13 +173,13 @@ test.each([
   expect(countAttempts()).toBe(0);
 });
 
-test('starts without a snapshot in a read-only home, unless a snapshot already exists', () => {
+test('starts without a snapshot in a read-only home, where a refused snapshot could not be replaced', () => {
   fs.chmodSync(path('home'), 0o500);
-  expect(start()).toBeUndefined();
+  expect([start(), countAttempts()]).toEqual([undefined, 0]);
   fs.chmodSync(path('home'), 0o700);
-  const created = start();
+  start();
   fs.chmodSync(path(snapshots), 0o500);
-  expect(start()).toBe(created);
+  expect([start(), countAttempts()]).toEqual([undefined, 1]);
   fs.chmodSync(path(snapshots), 0o700);
 });
 
@@ -119,10 +189,27 @@ test.each([0o770, 0o707])('ignores the snapshots in a folder that others can wri
   expect(start()).toBeUndefined();
 });
 
-test('ignores a snapshots folder that is a symbolic link', () => {
+test.each([0o775, 0o757])(
+  'uses a snapshot only after it has closed a parent that others can write (mode %#)',
+  (mode) => {
+    const file = start();
+    fs.chmodSync(dirname(path(snapshots)), mode);
+    write('bin/chmod', '#!/bin/sh\nexit 0');
+    expect(start()).toBeUndefined();
+    fs.rmSync(path('bin/chmod'));
+    expect(start()).toBe(file);
+    expect(fs.statSync(dirname(path(snapshots))).mode & 0o777).toBe(0o755);
+  },
+);
+
+test.each([snapshots, dirname(snapshots)])('ignores the snapshots when %s is a symbolic link', (name) => {
   start();
-  fs.renameSync(path(snapshots), path('elsewhere'));
-  fs.symlinkSync(path('elsewhere'), path(snapshots));
+  fs.renameSync(path(name), path('elsewhere'));
+  fs.chmodSync(path('elsewhere'), 0o770);
+  fs.symlinkSync(path('elsewhere'), path(name));
+  expect(start()).toBeUndefined();
+  expect(fs.statSync(path('elsewhere')).mode & 0o777).toBe(0o770);
+  fs.chmodSync(path('elsewhere'), 0o700);
   expect(start()).toBeUndefined();
 });
 
@@ -143,8 +230,7 @@ test('ignores a snapshots folder that is a symbolic link', () => {
 test('starts without a snapshot when the creation fails, and tries again only after an hour', () => {
   writeNode('v26.1.0', 'exit 1');
   expect([start(), start(), countAttempts()]).toEqual([undefined, undefined, 1]);
-  const earlier = new Date(Date.now() - 2 * 3_600_000);
-  for (const name of fs.readdirSync(path(snapshots))) fs.utimesSync(path(`${snapshots}/${name}`), earlier, earlier);
+  for (const name of fs.readdirSync(path(snapshots))) setModified(path(`${snapshots}/${name}`), 2);
   expect([start(), countAttempts()]).toEqual([undefined, 2]);
 });
 
@@ -163,6 +249,36 @@ test('runs a command without a snapshot while another first run is creating it',
   expect(countAttempts()).toBe(1);
 });
 
-test.each(['server', 'dev'])('starts "%s" without a snapshot', (command) => {
-  expect([start({}, command), countAttempts()]).toEqual([undefined, 0]);
+describe('the launcher and the executable', () => {
+  const source = fs.readFileSync('packages/cli/src/program/global-options.ts', 'utf8');
+  /** Every spelling of every global option. The values look like a command. */
+  const options = source
+    .match(/(?<=^ {2}')-[^']+/gm)!
+    .flatMap((flags) => flags.match(/(?<![\w-])-[\w-]+/g)!.map((flag) => (flags.includes('<') ? `${flag} dev` : flag)));
+  const prefixes = [
+    ...options,
+    '-qo json --profile=a',
+    '--address https://a https://b --dial a:1 b:1',
+    'kubernetes -q',
+  ];
+
+  test.each(['server', 'dev', '-- dev', ...prefixes.map((prefix) => `${prefix} server`)])(
+    'start "%s" without the snapshot',
+    (command) => {
+      expect([start({}, command), countAttempts()]).toEqual([undefined, 0]);
+      expect(selectProgram(command.split(' '))).toBe('letterlock.js');
+    },
+  );
+
+  test.each(['secret read dev', 'init server', `${prefixes.join(' ')} status`])(
+    'start "%s" from the snapshot',
+    (command) => {
+      expect(start({}, command)).toBeDefined();
+      expect(selectProgram(command.split(' '))).toBeUndefined();
+    },
+  );
+});
+
+test('starts the executable without the snapshot if its entry code has hidden the command', () => {
+  expect([selectProgram(['-q', '--']), selectProgram(['run', '--'])]).toEqual(['letterlock.js', undefined]);
 });

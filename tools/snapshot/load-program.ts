@@ -6,9 +6,7 @@
 import { readFileSync } from 'node:fs';
 import { setFlagsFromString } from 'node:v8';
 import { SnapshotModules, type ModuleFunction } from './snapshot-modules.ts';
-
-/** The status with which Node exits when nothing is left to wait for, but a top-level await is still pending. */
-const unsettledStatus = 13;
+import { awaitAtTopLevel } from './top-level-await.ts';
 
 /**
  * Compiles and evaluates the modules in modules.json, which is on standard input.
@@ -21,14 +19,7 @@ export function loadProgram(): (findFolder: () => string) => void {
   const start = modules.get(Object.keys(functions)[0]!)['start'] as () => Promise<number>;
   return (findFolder) => {
     modules.resume(findFolder);
-    let isSettled = false;
-    // A command that never finishes must not look successful.
-    process.once('exit', () => {
-      if (!isSettled) process.exitCode ??= unsettledStatus;
-    });
-    void start()
-      .finally(() => (isSettled = true))
-      .then((status) => (process.exitCode = status));
+    awaitAtTopLevel(start().then((status) => (process.exitCode = status)));
   };
 }
 

@@ -1,5 +1,5 @@
 /** Tests real snapshots of the real program, above all that they keep nothing of the process that built them. @module */
-import { execFileSync, spawnSync } from 'node:child_process';
+import { execFileSync, spawnSync, type SpawnSyncReturns } from 'node:child_process';
 import { X509Certificate } from 'node:crypto';
 import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -49,6 +49,7 @@ describe("the launcher's snapshot", () => {
       env: { ...builder.env, ...variables },
       encoding: 'utf8',
     });
+  const success = { status: 0, stdout: '0.1.0\n', stderr: '' };
   let blob: string;
 
   beforeAll(() => {
@@ -68,7 +69,7 @@ describe("the launcher's snapshot", () => {
         .readdirSync(snapshots)
         .toSorted()
         .map((name) => join(snapshots, name)),
-    ).toEqual([blob, `${blob}.sum`, join(snapshots, 'used')]);
+    ).toEqual([blob, `${blob}.record`, join(snapshots, 'used')]);
     expect(fs.statSync(blob).mode & 0o777).toBe(0o600);
   });
 
@@ -86,10 +87,60 @@ describe("the launcher's snapshot", () => {
     });
   });
 
+  test('is turned off by a variable that the command does not report as unknown', () => {
+    expect(run(['key', 'show', '--key', 'absent.key'], { LETTERLOCK_SNAPSHOT: 'off' })).toMatchObject({
+      stderr: expect.stringMatching(/^letterlock: Cannot read /),
+    });
+  });
+
+  test('is not created through a shim, and the attempt is not repeated', () => {
+    fs.mkdirSync(path('shims'));
+    const shim = `#!/bin/sh\necho "$1" >>"${path('calls')}"\nexec "${process.execPath}" "$@"`;
+    fs.writeFileSync(path('shims/node'), shim, { mode: 0o755 });
+    const variables = { PATH: `${path('shims')}:/usr/bin:/bin`, XDG_CACHE_HOME: path('shims') };
+    expect([run(['--version'], variables), run(['--version'], variables)]).toMatchObject([success, success]);
+    expect(fs.readdirSync(path('shims/letterlock/snapshots'))).toEqual([expect.stringMatching(/\.lock$/)]);
+    expect(fs.readFileSync(path('calls'), 'utf8').match(/^--$/gm)).toHaveLength(1);
+  });
+
+  /** Runs create-main.cjs after a script that changes what Node reports. The builder's own processes are unchanged. */
+  function create(setUp: string): SpawnSyncReturns<string> {
+    fs.mkdirSync(path('direct'), { recursive: true });
+    const words = [join(program, 'snapshot/create-main.cjs'), path('direct/blob'), process.execPath];
+    return spawnSync(process.execPath, ['--import', `data:text/javascript,${setUp}`, ...words], { encoding: 'utf8' });
+  }
+
+  test('is not created close to a memory limit', () => {
+    const { stderr } = create('process.constrainedMemory = process.availableMemory = () => 200 * 2 ** 20');
+    expect(stderr).toContain('too little memory');
+    expect(fs.readdirSync(path('direct'))).toEqual([]);
+  });
+
+  test('has a record of its size and of libnode', () => {
+    const library = path('libnode.so.147');
+    fs.writeFileSync(library, 'code');
+    create(`process.report.getReport = () => ({ sharedObjects: ['linux-vdso.so.1', '${library}'] })`);
+    expect(fs.readFileSync(path('direct/blob.record'), 'utf8')).toBe(
+      `${fs.statSync(path('direct/blob')).size} \n${fs.statSync(library, { bigint: true }).ino}-4 ${library}\n`,
+    );
+  }, 120_000);
+
+  test('is replaced after Node has refused it once', () => {
+    const bytes = fs.readFileSync(blob);
+    // The header names the Node version that created the snapshot.
+    bytes.write('99', bytes.indexOf(process.versions.node));
+    fs.writeFileSync(blob, bytes);
+    expect(run(['--version'])).toMatchObject({
+      stderr: expect.stringContaining('Failed to load the startup snapshot'),
+    });
+    expect(run(['--version'])).toMatchObject(success);
+    expect(fs.readdirSync(snapshots)).toHaveLength(3);
+  }, 120_000);
+
   test("runs without the bundle's entry file, and ignores NODE_OPTIONS", () => {
     fs.writeFileSync(join(program, 'lib/letterlock.js'), 'process.exit(99);');
     const variables = { NODE_OPTIONS: '--jitless --require=./absent.cjs' };
-    expect(run(['--version'], variables)).toMatchObject({ status: 0, stdout: '0.1.0\n', stderr: '' });
+    expect(run(['--version'], variables)).toMatchObject(success);
   });
 });
 

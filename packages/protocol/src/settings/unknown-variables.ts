@@ -21,7 +21,12 @@ export const clientVariables = {
  * The environment variables of the CLI and the agent. No Letterlock program reports these variables as unknown, because
  * several programs may share one environment.
  */
-const sharedVariables: readonly string[] = [...Object.values(clientVariables), ...Object.values(agentVariables)];
+const sharedVariables: readonly string[] = [
+  ...Object.values(clientVariables),
+  ...Object.values(agentVariables),
+  // Only the CLI's launcher reads this variable.
+  'LETTERLOCK_SNAPSHOT',
+];
 
 export interface UnknownVariable {
   readonly name: string;
