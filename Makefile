@@ -13,7 +13,7 @@ setup: ## Install the npm packages, and Node 26 if the machine does not have it
 
 # The bundle is rebuilt when it is older than a source file. Until then, the `letterlock` launcher runs the sources.
 PROGRAM := .cache/program/current/lib/letterlock.js
-$(PROGRAM): $(shell find packages/*/src) $(wildcard packages/*/package.json tools/image/*.ts tools/program/*.ts tools/snapshot/*.ts) package-lock.json | setup
+$(PROGRAM): $(shell find packages/*/src) $(wildcard packages/*/package.json tools/image/*.ts tools/page/*.ts tools/program/*.ts tools/snapshot/*.ts) package-lock.json | setup
 	@node --disable-warning=ExperimentalWarning tools/program/main.ts
 
 program: $(PROGRAM) ## Bundle the letterlock command and create its startup snapshot, so that it starts quickly

@@ -81,8 +81,9 @@ const serverComponents: Readonly<Record<string, Layer>> = {
     folders: ['http', 'process'],
     types: ['tls', 'node:http'],
   },
+  // `node:child_process` builds the page when the server runs from a checkout.
   web: {
-    modules: [...serverBase, 'node:http', 'node:https', 'node:net', 'node:tls'],
+    modules: [...serverBase, 'node:child_process', 'node:http', 'node:https', 'node:net', 'node:tls'],
     folders: ['http', 'listeners', 'process', 'tls'],
     types: ['config', 'pino'],
   },
@@ -276,12 +277,16 @@ export default defineConfig({
         ...allOfNode,
       ],
     }),
+    restrictLayer('packages/page/src/**', { modules: [protocol, `${client}/guest`] }),
     restrictLayer('packages/cli/src/**', { modules: cliModules }),
     restrictLayer('packages/cli/src/commands/service/{server,dev,init-server}.ts', {
       modules: [...cliModules, '@letterlock/server/*'],
     }),
     restrictLayer('packages/cli/src/{kubernetes/explain-secrets.ts,new-binding/*.ts,secret-import/*.ts}', {
       modules: [...cliModules, `${core}/injection`, `${core}/binding`],
+    }),
+    restrictLayer('packages/cli/src/commands/links/link-export-page.ts', {
+      modules: [...cliModules, '@letterlock/server/page-files'],
     }),
     restrictLayer('packages/cli/src/unsealer/aws-kms.ts', { modules: [...cliModules, '@aws-sdk/client-kms'] }),
     restrictLayer('packages/cli/src/{backup,commands/backup}/*.ts', {

@@ -86,7 +86,11 @@ describe('the executable', () => {
 async function expectFirstWrap(workspace: Workspace, commands: string): Promise<void> {
   workspace.variables['PATH'] = `${join(workspace.folder, commands)}:${workspace.variables['PATH']}`;
   const output = await workspace.start(/The service is the same\./, 'letterlock', 'dev', '--port', '0');
-  const [wrap, open, again] = output.split('\n').filter((line) => line.startsWith('  '));
+  // browser.test.ts covers the first suggestion, which sends a link.
+  const [wrap, open, again] = output
+    .split('\n')
+    .filter((line) => line.startsWith('  '))
+    .slice(-3);
   expect(workspace.run('bash', '-c', `${wrap}\n${open}\n${again} || test $? = 5`)).toBe('my first secret\n');
   await stopAll();
 }

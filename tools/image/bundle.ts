@@ -6,6 +6,7 @@
 import { spawnSync } from 'node:child_process';
 import { chmodSync, cpSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { buildPage } from '../page/build-page.ts';
 import { readDockerfile } from './dockerfile.ts';
 import type { ImageProgram } from './image-programs.ts';
 import { nodeBaseConfiguration } from './node-base.ts';
@@ -53,6 +54,7 @@ export function bundle(root: string, program: ImageProgram, folder: string): voi
     const compile = ['--random-seed=1', join(import.meta.dirname, 'compile-script.ts')];
     runNode(root, [...readNodeFlags(root, program), ...compile, join(folder, `lib/${program.compiled}.js`)]);
   }
+  if (program.hasPage) writeFileSync(join(folder, 'lib/page-files.json'), JSON.stringify(buildPage()));
   for (const source of program.protoFolders) cpSync(join(root, source), join(folder, 'proto'), { recursive: true });
   setModes(folder);
 }

@@ -12,6 +12,8 @@ export interface ImageProgram {
   readonly type: 'module' | 'commonjs';
   /** The entry, if any, that gets a V8 code cache. This shortens the agent's startup, which every pod waits for. */
   readonly compiled?: string;
+  /** Whether the bundle includes the web page for links. The bundled code reads it from `page-files.json`. */
+  readonly hasPage?: boolean;
   /** The folders of .proto files to copy. The bundled code reads them from `../proto`. */
   readonly protoFolders: readonly string[];
 }
@@ -29,6 +31,7 @@ export const imagePrograms: Readonly<Record<string, ImageProgram>> = {
       publisher: 'packages/publisher/src/main.ts',
     },
     type: 'module',
+    hasPage: true,
     protoFolders: ['node_modules/etcd3/proto'],
   },
   agent: {

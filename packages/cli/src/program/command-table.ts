@@ -64,6 +64,10 @@ const commandTable: CommandTable = {
       summary: 'Withdraw a link, and delete its secret',
       load: async () => (await import('../commands/links/link.ts')).linkRevokeCommand,
     },
+    'link export-page': {
+      summary: 'Write the page for links to a folder, to host it elsewhere',
+      load: async () => (await import('../commands/links/link-export-page.ts')).linkExportPageCommand,
+    },
     wrap: {
       summary: 'Send a one-time secret to a registered identity',
       load: async () => (await import('../commands/wraps/wrap.ts')).wrapCommand,

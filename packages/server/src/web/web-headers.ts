@@ -6,7 +6,7 @@
 import { ProblemError } from '@letterlock/protocol';
 
 /** The policy allows the listener's own scripts, styles and images, and nothing inline or from another origin. */
-const contentSecurityPolicy = [
+const policyDirectives = [
   "default-src 'none'",
   "script-src 'self'",
   "style-src 'self'",
@@ -17,12 +17,24 @@ const contentSecurityPolicy = [
   "frame-ancestors 'none'",
   "require-trusted-types-for 'script'",
   "trusted-types 'none'",
-].join('; ');
+];
+
+/**
+ * Builds the policy for the `<meta>` element of a copy of the page that is hosted elsewhere. Browsers accept
+ * `frame-ancestors` only in a header.
+ * @param origin - The web listener's origin, which the copy may call.
+ */
+export function buildHostedPolicy(origin: string): string {
+  return policyDirectives
+    .filter((directive) => !directive.startsWith('frame-ancestors '))
+    .map((directive) => (directive.startsWith('connect-src ') ? `${directive} ${origin}` : directive))
+    .join('; ');
+}
 
 /** The headers of every response. */
 export const securityHeaders: Readonly<Record<string, string>> = {
   'Cache-Control': 'no-store',
-  'Content-Security-Policy': contentSecurityPolicy,
+  'Content-Security-Policy': policyDirectives.join('; '),
   'Cross-Origin-Opener-Policy': 'same-origin',
   'Cross-Origin-Resource-Policy': 'same-origin',
   'Referrer-Policy': 'no-referrer',
