@@ -23,7 +23,7 @@ export function launchChromium(): Promise<Browser> {
 /** Opens a tab in a new profile, which shares no storage with any other. To the page, it is another browser. */
 export async function openProfile(browser: Browser, options: BrowserContextOptions = {}): Promise<Page> {
   const context = await browser.newContext({
-    viewport: laptop,
+    viewport: { width: 720, height: 560 },
     locale: 'en-GB',
     timezoneId: 'UTC',
     reducedMotion: 'reduce',
@@ -39,6 +39,22 @@ export async function openProfile(browser: Browser, options: BrowserContextOptio
     });
   });
   return context.newPage();
+}
+
+/**
+ * Closes a profile's other tabs, and removes its routes and its stored data.
+ * @param blankUrl - A URL of the page's origin that runs no script.
+ */
+export async function resetProfile(page: Page, blankUrl: string): Promise<Page> {
+  for (const tab of page.context().pages()) if (tab !== page) await tab.close();
+  await page.unrouteAll({ behavior: 'ignoreErrors' });
+  await page.goto(blankUrl);
+  await page.evaluate(
+    () =>
+      new Promise((resolve) => indexedDB.deleteDatabase('letterlock').addEventListener('success', () => resolve(0))),
+  );
+  complaints.get(page)!.length = 0;
+  return page;
 }
 
 /** Waits for a screen, and returns its text. Fails if the page has thrown an error or violated its policy. */
