@@ -393,7 +393,8 @@ export class Controller {
 
   #podChanged(pod: CachedPod, before: CachedPod | undefined): void {
     this.podWaiters.notify(pod.metadata.uid);
-    this.#podTracker.reportChange(pod);
+    if (before === undefined) this.#podTracker.reportAddition(pod);
+    else this.#podTracker.reportChange(pod);
     this.#queueStuckPodCheck(pod);
     if (!hasAgent(pod)) {
       this.#queueMissingAgentCheck(pod);

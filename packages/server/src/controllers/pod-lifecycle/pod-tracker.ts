@@ -9,8 +9,17 @@ import { hasAgent } from '../live-bindings.ts';
 
 type PodTrackerOptions = Pick<ControllerOptions, 'unsealed' | 'log'>;
 
+/** The number of pods from the backlog that are reported at once. Their reads fill one batch to etcd. */
+const maxBacklogReports = 15;
+
 export class PodTracker {
   readonly #options: PodTrackerOptions;
+  /**
+   * The pods that wait to be reported, by UID. A list can yield thousands of pods at once, and each report reads the
+   * store. Started together, those reads would time out, and so would every other call to the store.
+   */
+  readonly #backlog = new Map<string, CachedPod>();
+  #backlogReports = 0;
   #isFullReportDue = false;
 
   constructor(options: PodTrackerOptions) {
@@ -25,12 +34,21 @@ export class PodTracker {
     this.#isFullReportDue = true;
   }
 
+  /** Reports a pod that this replica sees for the first time. The report may wait behind those of other such pods. */
+  reportAddition(pod: CachedPod): void {
+    this.#backlog.set(pod.metadata.uid, pod);
+    if (this.#backlogReports < maxBacklogReports) void this.#drainBacklog();
+  }
+
+  /** Reports a change at once, because it may revoke the pod's key. */
   reportChange(pod: CachedPod): void {
-    this.#report((sources) => sources.podChanged(pod));
+    this.#backlog.delete(pod.metadata.uid);
+    void this.#report((sources) => sources.podChanged(pod));
   }
 
   reportDeletion(pod: CachedPod): void {
-    this.#report((sources) => sources.podGone(pod.metadata.uid));
+    this.#backlog.delete(pod.metadata.uid);
+    void this.#report((sources) => sources.podGone(pod.metadata.uid));
   }
 
   /**
@@ -39,19 +57,29 @@ export class PodTracker {
    */
   reportList(pods: readonly CachedPod[], startedSeconds: number): void {
     const uids = new Set(pods.map(({ metadata }) => metadata.uid));
-    this.#report(async (sources) => {
-      await sources.podsListed(uids, startedSeconds);
-      // The list of UIDs does not show whether an agent's container was replaced while the service was sealed, so also
-      // report each full pod object once after an unseal.
-      if (!this.#isFullReportDue) return;
-      this.#isFullReportDue = false;
-      for (const pod of pods) if (hasAgent(pod)) await sources.podChanged(pod);
-    });
+    void this.#report((sources) => sources.podsListed(uids, startedSeconds));
+    // The list of UIDs does not show whether an agent's container was replaced while the service was sealed, so also
+    // report each full pod object once after an unseal.
+    if (!this.#isFullReportDue || this.#options.unsealed() === undefined) return;
+    this.#isFullReportDue = false;
+    for (const pod of pods) if (hasAgent(pod)) this.reportAddition(pod);
   }
 
-  #report(send: (sources: UnsealedSources) => Promise<void>): void {
+  async #drainBacklog(): Promise<void> {
+    this.#backlogReports += 1;
+    for (const [uid, pod] of this.#backlog) {
+      this.#backlog.delete(uid);
+      await this.#report((sources) => sources.podChanged(pod));
+    }
+    this.#backlogReports -= 1;
+  }
+
+  async #report(send: (sources: UnsealedSources) => Promise<void>): Promise<void> {
     const sources = this.#options.unsealed();
-    if (sources === undefined) return;
-    send(sources).catch((error: unknown) => this.#options.log.error({ error }, 'Could not process a change to a pod'));
+    try {
+      if (sources !== undefined) await send(sources);
+    } catch (error) {
+      this.#options.log.error({ error }, 'Could not process a change to a pod');
+    }
   }
 }
