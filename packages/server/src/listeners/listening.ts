@@ -12,6 +12,13 @@ import type { ListenAddress } from '../process/address.ts';
 export type ListenSetting = 'listen.direct' | 'listen.grpc' | 'listen.webhook' | 'listen.web' | 'listen.health';
 
 /**
+ * The number of connections that may wait in the kernel for the gRPC listener. After an outage, thousands of agents
+ * connect at once. With Node's default of 511, a busy replica reaches a connection only after its agent has given up, and
+ * spends its time on handshakes that nobody completes. The kernel drops further attempts at no cost, and TCP repeats them.
+ */
+const grpcBacklog = 128;
+
+/**
  * Binds a server to an address.
  * @returns The bound port.
  * @throws A system error, such as EADDRINUSE or EACCES. Its `setting` field names the setting that holds the address.
@@ -33,7 +40,8 @@ export async function listen(
   const { promise, resolve, reject } = Promise.withResolvers<void>();
   const fail = (error: Error): void => reject(Object.assign(error, { setting, port }));
   server.once('error', fail);
-  server.listen({ port, ...(host === undefined ? {} : { host }), reusePort: isShared }, resolve);
+  const backlog = setting === 'listen.grpc' ? { backlog: grpcBacklog } : {};
+  server.listen({ port, ...(host === undefined ? {} : { host }), ...backlog, reusePort: isShared }, resolve);
   await promise;
   server.off('error', fail);
   // Errors such as "too many open files" are temporary, so log them and continue to listen.
