@@ -11,9 +11,13 @@ export interface BackoffOptions {
   readonly spreadMilliseconds?: number;
 }
 
+/** The range of the random time that is added after the first timeout, and the most to which that range doubles. */
+const timeoutSpread = { initialMilliseconds: 4000, maxMilliseconds: 40_000 };
+
 export class Backoff {
   readonly #options: BackoffOptions;
   #failures = 0;
+  #timeouts = 0;
   #hasSucceeded = false;
 
   constructor(options: BackoffOptions) {
@@ -27,6 +31,7 @@ export class Backoff {
   /** Records a success. */
   reset(): void {
     this.#failures = 0;
+    this.#timeouts = 0;
     this.#hasSucceeded = true;
   }
 
@@ -40,5 +45,17 @@ export class Backoff {
     const spread = this.#hasSucceeded && this.#failures === 0 ? randomInt(spreadMilliseconds + 1) : 0;
     this.#failures += 1;
     return Math.ceil(delay / 2) + randomInt(Math.floor(delay / 2) + 1) + spread;
+  }
+
+  /**
+   * Records an attempt that timed out. A refusal costs the service little, but a timeout suggests that the service is
+   * overloaded, and it recovers only if the pods together try less often than it can respond.
+   * @returns The delay of `recordFailure`, plus a random time whose range doubles with each timeout.
+   */
+  recordTimeout(): number {
+    const { initialMilliseconds, maxMilliseconds } = timeoutSpread;
+    const range = Math.min(maxMilliseconds, initialMilliseconds * 2 ** this.#timeouts);
+    this.#timeouts += 1;
+    return this.recordFailure() + randomInt(range + 1);
   }
 }

@@ -1,7 +1,8 @@
-import { afterEach, describe, expect, test } from '@jest/globals';
+import { afterEach, describe, expect, jest, test } from '@jest/globals';
 import { createIdentity } from '@letterlock/client';
 import { getVerifyingKey, generateSigningKey } from '@letterlock/crypto';
 import { ProblemError, type PodDelivery, type WatchEvent } from '@letterlock/protocol';
+import { Backoff } from '../connection/backoff.ts';
 import { Delivery } from './delivery.ts';
 import { createLog } from '../log.ts';
 import type { Link } from '../connection/enrolment.ts';
@@ -16,6 +17,7 @@ const stops: AbortController[] = [];
 // Stop even after a failed test, because a running delivery loop would prevent the process from exiting.
 afterEach(() => {
   for (const stop of stops.splice(0)) stop.abort();
+  jest.restoreAllMocks();
 });
 
 const none = new Uint8Array(0);
@@ -41,12 +43,14 @@ function startDelivery(
   const waiting = new Waiting(log, () => 0);
   const sets: string[] = [];
   const clock = { seconds: 0, isUnavailable: false };
-  let stream: { readonly emit: (event: WatchEvent) => void; readonly end: () => void } | undefined;
+  let stream:
+    | { readonly emit: (event: WatchEvent) => void; readonly end: () => void; readonly fail: (error: Error) => void }
+    | undefined;
   const rpc = {
     watch: async (emit: (event: WatchEvent) => void, signal: AbortSignal) => {
       if (clock.isUnavailable) throw new ProblemError('sealed');
-      const { promise, resolve } = Promise.withResolvers<void>();
-      stream = { emit, end: resolve };
+      const { promise, resolve, reject } = Promise.withResolvers<void>();
+      stream = { emit, end: resolve, fail: reject };
       // A real stream closes in a later turn of the event loop.
       signal.addEventListener('abort', () => setImmediate(resolve), { once: true });
       await promise;
@@ -139,11 +143,28 @@ function startDelivery(
     until,
     list,
     end: () => stream!.end(),
+    fail: (error: Error) => stream!.fail(error),
     emit: (event: WatchEvent) => stream!.emit(event),
   };
 }
 
 describe('Delivery', () => {
+  test.each([
+    { pod: 'has its files', wrap: 'first', name: 'TimeoutError', method: 'recordTimeout' },
+    { pod: 'has its files', wrap: 'first', name: 'Error', method: 'recordFailure' },
+    { pod: 'waits for its files', wrap: '', name: 'TimeoutError', method: 'recordFailure' },
+  ])('takes the delay after $name from $method if the pod $pod', async ({ wrap, name, method }) => {
+    const called: string[] = [];
+    for (const each of ['recordTimeout', 'recordFailure'] as const)
+      jest.spyOn(Backoff.prototype, each).mockImplementation(() => called.push(each));
+    const { delivered, waiting, until, list, fail } = startDelivery();
+    await list(createEvent('orders', wrap));
+    await until(() => delivered.isReady || waiting.current !== undefined);
+    fail(Object.assign(new Error('The stream failed'), { name }));
+    await until(() => called.length > 0);
+    expect(called).toEqual([method]);
+  });
+
   test('reports NoBinding instead of NotWritten after the binding is deleted', async () => {
     const { waiting, until, list } = startDelivery();
     await list(createEvent('orders'));

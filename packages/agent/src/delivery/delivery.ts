@@ -136,7 +136,9 @@ export class Delivery {
         // The agent replaced this connection with one that uses a renewed certificate, so nothing has failed.
         if (enrolment.link !== link && enrolment.link !== undefined) continue;
         waiting.record('watch', error);
-        await pause(backoff.recordFailure(), signal);
+        // A pod that has its files can wait for an overloaded service, and leaves room for the pods that cannot start.
+        const canWait = this.#isReady && getWaitingReason(error) === 'TimedOut';
+        await pause(canWait ? backoff.recordTimeout() : backoff.recordFailure(), signal);
       } finally {
         if (this.#isWatching) this.#staleSince = nowSeconds();
         this.#isWatching = false;
