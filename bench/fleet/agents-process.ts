@@ -85,6 +85,7 @@ const functions = {
    */
   countWrongFiles: (versions: readonly number[]): number =>
     agents.filter(({ binding, secrets }) => readValue(secrets) !== buildValue(binding, versions[binding]!)).length,
+  readWarnings: (): readonly string[] => events.warnings,
   takeEvents(): AgentEvents {
     const taken = events;
     events = createEvents();

@@ -159,6 +159,11 @@ export class Fleet implements AsyncDisposable {
     };
   }
 
+  /** Returns the warnings that the next `takeEvents` will return. */
+  async readWarnings(): Promise<readonly string[]> {
+    return (await Promise.all(this.#workers.map((worker) => worker.call('readWarnings')))).flat();
+  }
+
   /** Returns the CPU time that the running replicas have used together. */
   readCpuSeconds(): number {
     return sum(this.replicas.filter(({ isRunning }) => isRunning).map((replica) => replica.readCpuSeconds()));

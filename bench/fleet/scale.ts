@@ -72,9 +72,9 @@ async function measure(agents: number, bindings: number, options: ScenarioOption
   );
   const kill = await killOne(fleet);
   const peakMemory = readMemory('peak');
-  report(`restarting all replicas; warnings after the kill: ${formatCounts(kill.warnings)}`);
+  report(`restarting all replicas; after the kill: ${formatOutage(kill)}; peak: ${formatEach(peakMemory)} MiB`);
   const restart = await restartAll(fleet);
-  report(`done; warnings after the restart: ${formatCounts(restart.warnings)}`);
+  report(`done; after the restart: ${formatOutage(restart)}`);
   peakMemory.push(...readMemory('peak'));
   const start = { startSeconds, startCpuMilliseconds, startRequests };
   const memory = { memoryMebibytes, emptyMemory, idleMemory, peakMemory };
@@ -84,6 +84,8 @@ async function measure(agents: number, bindings: number, options: ScenarioOption
 const formatPercentiles = (values: readonly number[]): string =>
   [50, 99].map((percent) => percentile(values, percent).toFixed(0)).join(' / ');
 const formatEach = (values: readonly number[]): string => values.map((value) => value.toFixed(0)).join(', ');
+const formatOutage = ({ seconds, connections, warnings }: Outage): string =>
+  `${seconds.toFixed(0)} s, connections: ${formatEach(connections)}, warnings: ${formatCounts(warnings)}`;
 
 /** The costs that must grow no faster than the number of agents, each divided by that number. */
 const costs: Readonly<Record<string, (figures: Figures) => number>> = {

@@ -22,6 +22,7 @@ export interface Scenario {
 const settleSeconds = 60;
 const quietMilliseconds = 2000;
 const reconnectSeconds = 240;
+const progressMilliseconds = 15_000;
 
 /**
  * Waits until the controller has written no status for two seconds, or for at most a minute.
@@ -52,11 +53,27 @@ export async function measureIdlePercent(fleet: Fleet, seconds: number): Promise
   return (100 * (fleet.readCpuSeconds() - before)) / ((performance.now() - begin) / 1000);
 }
 
-/** Waits until every agent is receiving updates, and each has a connection to a running replica. */
-export function waitUntilConnected(fleet: Fleet): Promise<void> {
-  return waitUntil('every agent is connected', reconnectSeconds, async () => {
+/**
+ * Waits until every agent is receiving updates, and each has a connection to a running replica. A long wait prints its
+ * progress, so that a run that times out still shows why.
+ */
+export async function waitUntilConnected(fleet: Fleet): Promise<void> {
+  let reportAt = performance.now() + progressMilliseconds;
+  await waitUntil('every agent is connected', reconnectSeconds, async () => {
+    const connected = await fleet.countConnected();
+    if (performance.now() > reportAt) {
+      reportAt = performance.now() + progressMilliseconds;
+      const running = fleet.replicas.filter(({ isRunning }) => isRunning);
+      console.error(
+        `${new Date().toISOString()} ${connected} of ${fleet.agents} agents are connected;`,
+        `connections: ${countConnections(fleet).join(', ')};`,
+        `CPU seconds: ${running.map((replica) => replica.readCpuSeconds().toFixed(0)).join(', ')};`,
+        `MiB: ${running.map((replica) => replica.readMemory().now.toFixed(0)).join(', ')};`,
+        `warnings: ${formatCounts(await fleet.readWarnings())}`,
+      );
+    }
     // An agent may not have noticed yet that its replica is gone, so also ask the kernel.
-    return (await fleet.countConnected()) === fleet.agents && sum(countConnections(fleet)) >= fleet.agents;
+    return connected === fleet.agents && sum(countConnections(fleet)) >= fleet.agents;
   });
 }
 
