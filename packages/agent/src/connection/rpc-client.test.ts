@@ -53,6 +53,15 @@ afterEach(() => {
 const watch = (): Promise<void> => client.watch(() => undefined, signal);
 
 describe('RpcClient', () => {
+  test.each(['X25519MLKEM768', 'X25519'])(
+    'connects to a service that supports only the key exchange %s',
+    async (ecdhCurve) => {
+      service.setSecureContext({ cert, key: key.keyObject.export({ format: 'pem', type: 'pkcs8' }), ecdhCurve });
+      refusal = 'denied';
+      await expect(watch()).rejects.toMatchObject({ code: 'denied' });
+    },
+  );
+
   test.each([
     { code: 'unavailable', outcome: "opens a new connection and drops the replica's nonce", stays: false },
     { code: 'rate', outcome: "opens a new connection and drops the replica's nonce", stays: false },

@@ -70,6 +70,11 @@ const maxCachedNonces = 4;
  * not among them, because sealing affects all replicas, and only the open connection can still report that reason.
  */
 const replicaProblems: ReadonlySet<ProblemCode> = new Set(['unavailable', 'rate']);
+/**
+ * The TLS key exchanges that the agent offers. The service chooses the first one from Node's default list too, but with
+ * that list, the first message of each handshake costs five times as much CPU time.
+ */
+const keyExchangeGroups = 'X25519MLKEM768:X25519';
 const detailsKey = 'grpc-status-details-bin';
 const proofKey = 'letterlock-proof';
 const servicePath = '/letterlock.v1.Agent/';
@@ -113,6 +118,7 @@ export class RpcClient {
       cert: options.certificates.join(''),
       key: options.key.keyObject.export({ format: 'pem', type: 'pkcs8' }),
       minVersion: 'TLSv1.3',
+      ecdhCurve: keyExchangeGroups,
     });
     const maxMessageBytes = limits.agentMessageBytes + framingBytes;
     this.#channel = new GrpcChannel({ target: options.target, context, maxMessageBytes });
