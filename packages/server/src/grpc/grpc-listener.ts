@@ -100,7 +100,9 @@ const channelOptions = {
   'grpc.max_connection_age_ms': 3_600_000,
   'grpc.max_connection_age_grace_ms': 10_000,
   'grpc.max_connection_idle_ms': 600_000,
-  'grpc.keepalive_time_ms': 30_000,
+  // Pings are most of an idle agent's cost. The agent sends its own every 30 seconds, to notice a dead server quickly.
+  // These pings only free the place of a dead agent.
+  'grpc.keepalive_time_ms': 120_000,
   'grpc.keepalive_timeout_ms': 10_000,
   'grpc.enable_channelz': 0,
 } as const;
