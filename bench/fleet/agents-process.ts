@@ -4,6 +4,10 @@
  * The process also stands in for the Kubernetes Service. Like kube-proxy, it sends each new connection to a random
  * ready replica, and refuses the connection if no replica is ready. It does so by resolving the Service's name, so no
  * proxy takes CPU time from the servers.
+ *
+ * Real agents have a process each, but these share an event loop. If thousands of them began a TLS handshake in one turn
+ * of that loop, the others would miss their keepalive pings and lose healthy connections. The process therefore starts
+ * one connection in each turn.
  * @module
  */
 import { randomInt } from 'node:crypto';
@@ -11,6 +15,7 @@ import dns from 'node:dns';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
 import { join } from 'node:path';
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import { callbackify } from 'node:util';
 import { readEnvironment, runAgent, type Log } from '@letterlock/agent';
 import { agentKeyMessages } from '@letterlock/protocol';
@@ -39,17 +44,29 @@ interface SimulatedAgent {
 }
 
 const readySeconds = 120;
+/** An attempt that has waited this long for its turn is dropped, like a packet, and runs into its agent's timeout. */
+const maxWaitMilliseconds = 5000;
 const agents: SimulatedAgent[] = [];
 const createEvents = (): AgentEvents => ({ dials: [], writes: [], warnings: [], renewals: 0 });
 let events = createEvents();
 let endpoints: readonly string[] = [];
+let lastTurn: Promise<unknown> = Promise.resolve();
+
+/** Resolves when the caller may connect, or never if it has waited for too long. */
+function waitForTurn(): Promise<void> {
+  const deadline = performance.now() + maxWaitMilliseconds;
+  return new Promise((resolve) => {
+    lastTurn = lastTurn.then(() => (performance.now() < deadline ? nextTurn().then(resolve) : undefined));
+  });
+}
 
 /** Resolves the Service's name to one random ready replica. Every other name fails, so no query leaves the process. */
-function pickEndpoint(host: string): Promise<dns.LookupAddress[]> {
+async function pickEndpoint(host: string): Promise<dns.LookupAddress[]> {
   events.dials.push(Date.now());
+  if (endpoints.length > 0) await waitForTurn();
   if (host !== serviceHost || endpoints.length === 0)
-    return Promise.reject(Object.assign(new Error(`No replica is ready at ${host}`), { code: 'ECONNREFUSED' }));
-  return Promise.resolve([{ address: endpoints[randomInt(endpoints.length)]!, family: 4 }]);
+    throw Object.assign(new Error(`No replica is ready at ${host}`), { code: 'ECONNREFUSED' });
+  return [{ address: endpoints[randomInt(endpoints.length)]!, family: 4 }];
 }
 
 // The SDK and Node's sockets both ask for all addresses of a name, the first with a promise and the second with a callback.

@@ -21,7 +21,7 @@ export interface Scenario {
 /** The time that the controller gets to finish the status updates that follow a change. */
 const settleSeconds = 60;
 const quietMilliseconds = 2000;
-const reconnectSeconds = 240;
+const reconnectSeconds = 360;
 const progressMilliseconds = 15_000;
 
 /**
