@@ -52,6 +52,7 @@ export const lanes: readonly Lane[] = [
       '11-neighbours',
       '24-unsealer',
       '29-expired-ca',
+      '30-links',
     ],
   },
   {
@@ -100,6 +101,7 @@ export const storiesOutsideCi: readonly string[] = [
   '27-backup',
   '28-etcd',
   '29-expired-ca',
+  '30-links',
 ];
 
 /** Returns the lanes with only the chosen stories, and leaves out lanes that become empty. */
