@@ -1,5 +1,5 @@
 /** Sets up a single server, and runs the commands of its operator in this process. @module */
-import { existsSync, mkdirSync, readdirSync, readFileSync, truncateSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
 import { afterEach, beforeEach, expect, jest, test } from '@jest/globals';
 import { loadConfig } from '@letterlock/server/config';
 import { startServer, type RunningServer } from '@letterlock/server/main';
@@ -130,6 +130,12 @@ test('the server, doctor and backup name a damaged store, and a second setup doe
   expect(await setUp()).toMatch(/^2 .*letterlock.yaml exists/);
   expect(await setUp('2')).toMatch(/^2 .*another service is pinned/);
   expect(readFileSync(home.path('server/letterlock.db'))).toHaveLength(8192);
+});
+
+test('a server whose file has disappeared does not start, and says what to check', async () => {
+  await setUp();
+  rmSync(home.path('server/letterlock.db'));
+  expect(await explainRefusedStart()).toMatch(/^1 .*the store is empty.*its disk is mounted, or restore a backup/);
 });
 
 test('a setup for a named host listens on all addresses, and keeps the existing profiles and comments', async () => {

@@ -200,6 +200,13 @@ export function explainStartFailure(error: unknown): unknown {
       error,
     );
   }
+  if (isProblemError(error) && error.reason === 'instance_key_pinned')
+    return new CommandError(
+      'internal',
+      'Cannot start: the store is empty, but pinnedInstanceKey says that the service has data',
+      `check the store's settings and that its disk is mounted, or restore a backup with "letterlock restore FILE"`,
+      error,
+    );
   return explainStoreFileError(error) ?? explainStoreFailure(error) ?? error;
 }
 
