@@ -45,6 +45,11 @@ export function formatExportFile(folder: string, entries: readonly SecretBytes[]
   );
 }
 
+/** Checks whether a text starts as `secret export` writes it. */
+export function startsLikeExportFile(text: string): boolean {
+  return text.startsWith(`{"${marker}":`);
+}
+
 /** Checks whether a document is an export file. */
 export function isExportFile(root: DocumentNode): boolean {
   return findNode(root, marker) !== undefined;

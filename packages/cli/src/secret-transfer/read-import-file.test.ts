@@ -92,6 +92,16 @@ describe('readImportFile()', () => {
     expect(read('a.env', 'A=${B}').secrets[0]!.notes).toEqual(['A refers to a variable, which is not expanded']);
   });
 
+  test('reads an export file whatever its name', () => {
+    expect(readTexts('a.env', '{"letterlock_export":1,"secrets":[\n{"path":"a","value":"v"}\n]}')).toEqual({ a: 'v' });
+  });
+
+  test('notes a reference without braces only if the env file defines that variable', () => {
+    expect(read('a.env', 'USER=u\nURL=db://$USER@h\nPASSWORD=pa$word').secrets[0]!.notes).toEqual([
+      'URL refers to a variable, which is not expanded',
+    ]);
+  });
+
   const bomb = Array.from({ length: 30 }, (_, n) => `a${n + 1}: &a${n + 1} [*a${n}, *a${n}]`).join('\n');
   test.each<readonly [string, string, string | Uint8Array]>([
     ['line 2 repeats a name of line 1', 'json', '{"a": "hunter2",\n"a": "other"}'],
@@ -117,6 +127,8 @@ describe('readImportFile()', () => {
     ['not UTF-8', 'yaml', Buffer.from('a: hunter2é', 'latin1')],
     ['SOPS has encrypted it', 'yaml', 'a: hunter2\nsops:\n  mac: ENC[AES256_GCM,data:x]'],
     ['is a Kubernetes Secret', 'yaml', 'apiVersion: v1\nkind: Secret\ndata: {a: hunter2}'],
+    ['is a Kubernetes Secret', 'yaml', 'apiVersion: v1\nkind: List\nitems: [{kind: Secret, data: {a: hunter2}}]'],
+    ['dotenvx has encrypted it', 'env', 'DOTENV_PUBLIC_KEY="03ab"\nA="encrypted:hunter2"'],
     ['holds no secrets', 'env', '# hunter2'],
     ['a newer release', 'json', '{"letterlock_export": 2}'],
     [

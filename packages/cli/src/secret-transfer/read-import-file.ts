@@ -7,7 +7,7 @@ import { suggest } from '../errors/suggested-commands.ts';
 import { readInputFile } from '../files/read-file.ts';
 import { parseEnvFile } from '../run/env-file.ts';
 import { findNode, findText, type DocumentNode, type MappingNode } from './document.ts';
-import { isExportFile, maxFileBytes, readExportFile } from './export-file.ts';
+import { isExportFile, maxFileBytes, readExportFile, startsLikeExportFile } from './export-file.ts';
 import { createKeyedSecret, createSingleSecret, type ImportSource, type SourceSecret } from './import-source.ts';
 import { parseJson } from './parse-json.ts';
 import { parseYaml } from './parse-yaml.ts';
@@ -55,6 +55,7 @@ export function readImportFile(file: string, formatName: string | undefined): Im
 }
 
 function detectFormat(file: string, text: string): Format {
+  if (startsLikeExportFile(text)) return 'json';
   const name = basename(file).toLowerCase();
   const byName = formats.get(/\.(\w+)$/.exec(name)?.[1] ?? '') ?? (name.startsWith('.env') ? 'dotenv' : undefined);
   if (byName !== undefined) return byName;
@@ -63,9 +64,11 @@ function detectFormat(file: string, text: string): Format {
   return /^(?:---|%YAML|[^=]*:(?:\s|$))/.test(firstLine) ? 'yaml' : 'dotenv';
 }
 
-/** Refuses a file that SOPS encrypted, whose ciphertexts would otherwise be imported as if they were the values. */
+/** Refuses a file that SOPS or dotenvx encrypted, whose ciphertexts would otherwise be imported as the values. */
 function refuseEncrypted(text: string, source: string): void {
-  if (!/^[\s"]*(?:sops_)?mac"?\s*[:=]\s*"?ENC\[AES256_GCM,/m.test(text)) return;
+  if (/^(?:export )?DOTENV_PUBLIC_KEY\w*=/m.test(text) && /=["']?encrypted:/.test(text))
+    throw createUsageError(`Cannot use ${source}: dotenvx has encrypted it`, 'decrypt it with "dotenvx decrypt" first');
+  if (!/^[ \t"]*(?:sops_)?mac"?\s*[:=]\s*"?ENC\[AES256_GCM,/m.test(text)) return;
   throw createUsageError(
     `Cannot use ${source}: SOPS has encrypted it`,
     'pipe the output of "sops decrypt" to this command, and give - as the file',
@@ -82,9 +85,13 @@ function readEnvFile(content: Uint8Array, source: string): ImportSource {
     '',
     entries.map(({ name, value }) => [name, { kind: 'string', text: value }]),
   );
+  const names = new Set(entries.map(({ name }) => name));
+  // Passwords often have a dollar sign, so a name without braces counts only if the file defines it.
+  const hasReference = (value: string): boolean =>
+    /\$\{\w+[}:-]/.test(value) || value.matchAll(/\$(\w+)/g).some(([, name]) => names.has(name!));
   const notes = entries.flatMap(({ name, value, hasBackticks }) => [
     ...(hasBackticks ? [`${name} keeps its backticks`] : []),
-    ...(/\$\{\w+[}:-]/.test(value) ? [`${name} refers to a variable, which is not expanded`] : []),
+    ...(hasReference(value) ? [`${name} refers to a variable, which is not expanded`] : []),
   ]);
   return { secrets: entries.length === 0 ? [] : [{ ...secret, notes }], omissions: [], defaultPath: undefined };
 }
@@ -97,7 +104,9 @@ function readDocument(root: DocumentNode, source: string): ImportSource {
     );
   if (isExportFile(root)) return readExportFile(root, source);
   // The values of a manifest are in base64, and its other fields are not secrets.
-  if (findText(root, 'kind') === 'Secret' && findNode(root, 'apiVersion') !== undefined)
+  const items = findNode(root, 'items');
+  const objects = [root, ...(items?.kind === 'list' ? items.items : [])];
+  if (findNode(root, 'apiVersion') !== undefined && objects.some((each) => findText(each, 'kind') === 'Secret'))
     throw createUsageError(
       `Cannot use ${source}: it is a Kubernetes Secret`,
       `import it from its cluster with "${suggest('import secret NAME')}"`,

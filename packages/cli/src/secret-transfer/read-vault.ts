@@ -95,7 +95,7 @@ async function findMount(client: VaultClient, location: string): Promise<Place> 
     );
   if (findText(body, 'data', 'options', 'version') !== '2')
     throw createUsageError(
-      `${cannot}: the mount is not KV version 2`,
+      `Cannot read ${mount} from ${client.origin}: the mount is not KV version 2`,
       'upgrade a version 1 mount with "vault kv enable-versioning"',
     );
   return { mount, root: location.slice(mount.length + 1) };
