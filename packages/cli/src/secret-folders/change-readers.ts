@@ -4,12 +4,12 @@ import { isProblemError, limits } from '@letterlock/protocol';
 import type { Connected } from '../connection/connect.ts';
 import type { Context } from '../program/context.ts';
 import { warnOfDropped } from '../secrets/lost-readers.ts';
-import { describeUnreadable } from './many-secrets.ts';
+import { describeUnreadable, describeUnverified } from './many-secrets.ts';
 
 /** What happened to one secret, or what would happen in a dry run. */
 export type ReaderChange = {
   readonly path: string;
-  readonly result: 'shared' | 'unshared' | 'unchanged' | 'skipped' | 'failed';
+  readonly result: 'shared' | 'unshared' | 'unchanged' | 'skipped' | 'failed' | 'unverified';
   /** The version that was written. */
   readonly ver?: number | undefined;
   readonly detail?: string;
@@ -77,6 +77,8 @@ async function changeReaders(
     if (count > limits.slotsPerEnvelope) return fail(`a secret has at most ${limits.slotsPerEnvelope} readers`);
     return { path, result: change.result };
   } catch (error) {
+    const unverified = describeUnverified(error);
+    if (unverified !== undefined) return { path, result: 'unverified', detail: unverified };
     if (error instanceof RangeError) return fail(error.message);
     const code = isProblemError(error) ? error.code : undefined;
     if (code === 'denied') return fail('you lack the permission write');

@@ -8,7 +8,7 @@ import { isProblemError } from '@letterlock/protocol';
 import type { Connected } from '../connection/connect.ts';
 import type { Context } from '../program/context.ts';
 import { decodeKeyedSecret } from '../secrets/keyed-secret.ts';
-import { describeUnreadable } from './many-secrets.ts';
+import { describeUnreadable, describeUnverified } from './many-secrets.ts';
 
 export type Exposure = {
   /** `unknown` if the versions cannot be compared, or if the caller may not see their readers. */
@@ -90,7 +90,7 @@ async function readIfPossible(
   try {
     return await client.readSecret(path, { ver, signal });
   } catch (error) {
-    if (describeUnreadable(error) === undefined) throw error;
+    if ((describeUnreadable(error) ?? describeUnverified(error)) === undefined) throw error;
     return undefined;
   }
 }

@@ -1,6 +1,8 @@
 /** Runs one step for each of many secrets, with limited concurrency and a progress display. @module */
+import { IntegrityError } from '@letterlock/client';
 import { isProblemError } from '@letterlock/protocol';
 import { runOrWarn } from '../errors/after-success.ts';
+import { CommandError } from '../errors/exit-status.ts';
 import type { Context } from '../program/context.ts';
 import { withProgress } from '../terminal/output.ts';
 
@@ -77,6 +79,31 @@ export function describeUnreadable(error: unknown): string | undefined {
   return ['not_found', 'denied'].includes(error.code)
     ? 'you are not one of its readers, or lack the permission read'
     : undefined;
+}
+
+/** Checks whether the service returned an older version of a secret than this machine has seen. */
+export function isRollback(error: unknown): boolean {
+  return error instanceof IntegrityError && error.reason === 'secret_rollback';
+}
+
+/**
+ * Describes why a version of one secret failed verification. Any writer can store such a version, and a restore causes
+ * rollbacks, so the failure must not keep a command from the other secrets.
+ * @returns Undefined for any other error.
+ */
+export function describeUnverified(error: unknown): string | undefined {
+  if (!(error instanceof IntegrityError)) return undefined;
+  return isRollback(error) ? `${error.message}; after a restore, write the lost version again` : error.message;
+}
+
+/** Throws an integrity error unless `count`, the number of secrets that failed verification, is zero. */
+export function refuseIfUnverified(count: number): void {
+  if (count === 0) return;
+  throw new CommandError(
+    'integrity',
+    `Cannot verify ${countSecrets(count)}`,
+    'the output gives each reason; unless a restore explains it, report this to the operator of the service',
+  );
 }
 
 /** Formats a number of secrets, such as `1 secret`. */

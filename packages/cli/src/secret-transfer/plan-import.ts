@@ -10,7 +10,8 @@ import { joinPath, type ImportSource, type SourceSecret } from './import-source.
 export type ImportRow = {
   /** The secret's path. For a name that Letterlock cannot hold, this is not a valid path. */
   readonly path: string;
-  readonly result: 'created' | 'overwritten' | 'unchanged' | 'skipped' | 'conflict' | 'invalid' | 'failed';
+  readonly result:
+    'created' | 'overwritten' | 'unchanged' | 'skipped' | 'conflict' | 'invalid' | 'failed' | 'unverified';
   /** The version that was written. */
   readonly ver?: number | undefined;
   readonly details: readonly string[];

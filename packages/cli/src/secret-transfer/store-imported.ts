@@ -9,9 +9,9 @@ import type { Connected } from '../connection/connect.ts';
 import { CommandError } from '../errors/exit-status.ts';
 import { formatNameAndId } from '../identities/other-identities.ts';
 import type { Context } from '../program/context.ts';
-import { describeUnreadable } from '../secret-folders/many-secrets.ts';
+import { describeUnreadable, describeUnverified, isRollback } from '../secret-folders/many-secrets.ts';
 import { warnOfDropped } from '../secrets/lost-readers.ts';
-import { writeForSameReaders } from '../secrets/same-readers.ts';
+import { checkWriterOfReaders, writeForSameReaders } from '../secrets/same-readers.ts';
 import { formatTime } from '../terminal/time-text.ts';
 import type { ImportRow, PlannedSecret } from './plan-import.ts';
 
@@ -27,6 +27,26 @@ export interface ImportOptions {
 
 type Outcome = Omit<ImportRow, 'path'>;
 
+/** What a path holds, compared with the secret to import. */
+interface Stored {
+  /** `gone` if the latest version has expired or was destroyed, and `rolledBack` if this machine has seen a later one. */
+  readonly is: 'absent' | 'gone' | 'same' | keyof typeof conflicts;
+  /** The latest version, unless the path is absent or rolled back. */
+  readonly latest?: SecretReaders;
+  /** The expiry time of the latest version, if the caller can read that version. */
+  readonly expiresAt?: number | undefined;
+}
+
+const conflicts = {
+  different: 'it exists with a different value',
+  otherExpiry: 'it exists with the same value, but a different expiry time',
+  unreadable: 'it exists, and you cannot read it to compare',
+  rolledBack: 'it is older than a version that this machine has seen',
+} as const;
+
+/** A write takes a lifetime and not a time, so the copy of a secret may expire slightly later than its source. */
+const expiryToleranceSeconds = 60;
+
 /**
  * Imports one secret, and returns a refusal that concerns only this secret as its result.
  * @throws Any error that would affect the other secrets too, such as a lost connection or a full quota.
@@ -39,6 +59,8 @@ export async function storeImported(
 ): Promise<ImportRow> {
   const outcome = await decideAndStore(context, connected, secret, options).catch((error: unknown): Outcome => {
     if (error instanceof CommandError) return { result: 'failed', details: [`${error.message}; ${error.next}`] };
+    const unverified = describeUnverified(error);
+    if (unverified !== undefined) return { result: 'unverified', details: [unverified] };
     const code = isProblemError(error) ? error.code : undefined;
     if (code === 'denied') return { result: 'failed', details: ['you lack the permission write'] };
     if (code === 'conflict') return { result: 'conflict', details: ['another client wrote it during the import'] };
@@ -51,55 +73,86 @@ async function decideAndStore(
   context: Context,
   connected: Connected,
   secret: PlannedSecret,
-  { to, keepsReaders, ifDifferent, isDryRun }: ImportOptions,
+  options: ImportOptions,
 ): Promise<Outcome> {
+  const { to, keepsReaders, ifDifferent, isDryRun } = options;
   const { client, fingerprint } = connected;
   const { signal } = context;
   const { path, content, name, type, expiresAt } = secret;
+  const stored = await compareWithStored(context, connected, secret).catch((error: unknown): Stored => {
+    // The readers of a rolled-back version may include someone who was removed since, so they are never copied.
+    if (isRollback(error) && ifDifferent === 'overwritten' && !keepsReaders) return { is: 'rolledBack' };
+    throw error;
+  });
   const expiresInSeconds = expiresAt === undefined ? undefined : expiresAt - (await client.serverSeconds({ signal }));
   if (expiresInSeconds !== undefined && expiresInSeconds < 1) return { result: 'skipped', details: ['it has expired'] };
-  const latest = await client.secretReaders(path, { signal });
-  const stored = latest === undefined ? 'absent' : await compareWithStored(context, connected, secret, latest);
-  const ids = to.map(({ id }) => id);
-  const listMissing = (wanted: readonly string[], present: readonly string[], label: string): string[] =>
-    wanted.filter((id) => !present.includes(id)).map((id) => `${formatNameAndId(context, id)} ${label}`);
-  if (stored === 'same')
-    return { result: 'unchanged', details: listMissing(ids, latest!.readers, 'is not a reader; use "secret share"') };
-  if (stored !== 'absent' && ifDifferent !== 'overwritten') {
-    const detail =
-      stored === 'different' ? 'it exists with a different value' : 'it exists, and you cannot read it to compare';
-    return { result: ifDifferent, details: [detail] };
+  const { is, latest } = stored;
+  if (is === 'same') {
+    const missing = to.map(({ id }) => id).filter((id) => !latest!.readers.includes(id));
+    const details = missing.map((id) => `${formatNameAndId(context, id)} is not a reader; use "secret share"`);
+    return { result: 'unchanged', details: [...details, ...describeExpiry(stored.expiresAt)] };
   }
-  const isOverwriting = stored !== 'absent';
+  const isOverwriting = is !== 'absent' && is !== 'gone';
+  if (isOverwriting && ifDifferent !== 'overwritten') return { result: ifDifferent, details: [conflicts[is]] };
+  const copiesReaders = isOverwriting && keepsReaders;
   const details = [
-    ...(isOverwriting && !keepsReaders ? listMissing(latest!.readers, ids, 'loses access') : []),
-    ...(expiresAt === undefined ? [] : [`it expires at ${formatTime(expiresAt)}`]),
+    ...(is === 'gone' ? [`version ${latest!.ver} had expired or was destroyed`] : []),
+    ...(is === 'rolledBack' ? [conflicts.rolledBack] : []),
+    ...describeReaders(context, connected, latest?.readers ?? [], copiesReaders ? undefined : to),
+    ...(expiresAt === undefined && stored.expiresAt !== undefined ? ['it no longer expires'] : []),
+    ...describeExpiry(expiresAt),
   ];
   const result = isOverwriting ? 'overwritten' : 'created';
-  if (isDryRun) return { result, details };
+  if (isDryRun) {
+    if (copiesReaders) await checkWriterOfReaders(context, connected, path, latest!.writer);
+    return { result, details };
+  }
   // The explicit version number makes the write fail if another client has written since the comparison.
   const ver = (latest?.ver ?? context.knownSecrets.forService(fingerprint).get(path) ?? 0) + 1;
   const write = { path, content, name, type, ver, expiresInSeconds, signal };
-  if (isOverwriting && keepsReaders)
-    warnOfDropped(context, (await writeForSameReaders(context, connected, write)).dropped);
+  if (copiesReaders) warnOfDropped(context, (await writeForSameReaders(context, connected, write)).dropped);
   else await client.writeSecret({ ...write, to });
   return { result, ver, details };
 }
 
-/** Compares a secret with the latest stored version. A version that has expired or was destroyed counts as absent. */
+/**
+ * Names the readers who lose access, or the readers who receive a value that the caller cannot read back.
+ * @param to - The new readers, or undefined if the secret keeps those in `before`.
+ */
+function describeReaders(
+  context: Context,
+  { identity }: Connected,
+  before: readonly string[],
+  to: readonly Keyset[] | undefined,
+): string[] {
+  const format = (id: string): string => formatNameAndId(context, id);
+  if (to !== undefined)
+    return before.filter((id) => !to.some((each) => each.id === id)).map((id) => `${format(id)} loses access`);
+  return before.includes(identity.id)
+    ? []
+    : [`its readers stay ${before.map((id) => format(id)).join(', ')}, without you`];
+}
+
+function describeExpiry(expiresAt: number | undefined): string[] {
+  return expiresAt === undefined ? [] : [`it expires at ${formatTime(expiresAt)}`];
+}
+
+/** Compares a secret with the latest stored version. The expiry time counts only if the source has one. */
 async function compareWithStored(
   { signal }: Context,
   { client }: Connected,
-  { path, content, type }: PlannedSecret,
-  { ver }: SecretReaders,
-): Promise<'absent' | 'same' | 'different' | 'unreadable'> {
+  { path, content, type, expiresAt: wanted }: PlannedSecret,
+): Promise<Stored> {
+  const latest = await client.secretReaders(path, { signal });
+  if (latest === undefined) return { is: 'absent' };
   try {
-    using stored = await client.readSecret(path, { ver, signal });
-    return stored.type === type && Buffer.compare(stored.content.expose(), content.expose()) === 0
-      ? 'same'
-      : 'different';
+    using stored = await client.readSecret(path, { ver: latest.ver, signal });
+    const expiresAt = stored.header.exp;
+    const hasValue = stored.type === type && Buffer.compare(stored.content.expose(), content.expose()) === 0;
+    const hasExpiry = wanted === undefined || Math.abs((expiresAt ?? Infinity) - wanted) <= expiryToleranceSeconds;
+    return { is: hasValue ? (hasExpiry ? 'same' : 'otherExpiry') : 'different', latest, expiresAt };
   } catch (error) {
     if (describeUnreadable(error) === undefined) throw error;
-    return isProblemError(error) && error.code === 'gone' ? 'absent' : 'unreadable';
+    return { is: isProblemError(error) && error.code === 'gone' ? 'gone' : 'unreadable', latest };
   }
 }

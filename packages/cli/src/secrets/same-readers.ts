@@ -25,22 +25,15 @@ export async function writeForSameReaders(
   let writer = '';
   const isWriterAllowed = (id: string): boolean => {
     writer = id;
-    return id === identity.id || context.knownIdentities.findName(id) !== undefined;
+    return id === identity.id || isPinned(context, id);
   };
   try {
     return await client.updateSecret({ ...options, isWriterAllowed });
   } catch (error) {
     const cannot = `Cannot copy the readers of ${options.path}`;
     const reason = error instanceof IntegrityError ? error.reason : undefined;
-    if (reason === 'writer_not_allowed') {
-      const message = `${cannot}: its latest version was written by ${writer}, whom you have not pinned as a trusted identity`;
-      const pin = `ask the writer to confirm their key id, and then run: ${suggest(`identity show ${writer} --pin NAME`)}`;
-      throw new CommandError('integrity', message, `${nameReaders}, or ${pin}`, error);
-    }
-    if (reason === 'writer_revoked') {
-      const message = `${cannot}: its latest version was written by ${formatNameAndId(context, writer)}, who is revoked`;
-      throw new CommandError('integrity', message, nameReaders, error);
-    }
+    if (reason === 'writer_not_allowed') throw createUnpinnedError(options.path, writer, error);
+    if (reason === 'writer_revoked') throw createRevokedError(context, options.path, writer, error);
     if (reason === 'readers_gap') {
       throw new CommandError(
         'integrity',
@@ -56,4 +49,35 @@ export async function writeForSameReaders(
       not_found: ['denied', `${cannot}: it has no version that you can access`, nameReaders],
     });
   }
+}
+
+/**
+ * Predicts, for a dry run, whether `writeForSameReaders` would trust the writer of a secret's latest version.
+ * @throws The CommandError that the write would throw.
+ */
+export async function checkWriterOfReaders(
+  context: Context,
+  { client, identity }: Connected,
+  path: string,
+  writer: string,
+): Promise<void> {
+  if (writer === identity.id) return;
+  if (!isPinned(context, writer)) throw createUnpinnedError(path, writer);
+  const revoked = await client.revokedIdentities([writer], { signal: context.signal });
+  if (revoked?.includes(writer) === true) throw createRevokedError(context, path, writer);
+}
+
+function isPinned({ knownIdentities }: Context, id: string): boolean {
+  return knownIdentities.findName(id) !== undefined;
+}
+
+function createUnpinnedError(path: string, writer: string, cause?: unknown): CommandError {
+  const message = `Cannot copy the readers of ${path}: its latest version was written by ${writer}, whom you have not pinned as a trusted identity`;
+  const pin = `ask the writer to confirm their key id, and then run: ${suggest(`identity show ${writer} --pin NAME`)}`;
+  return new CommandError('integrity', message, `${nameReaders}, or ${pin}`, cause);
+}
+
+function createRevokedError(context: Context, path: string, writer: string, cause?: unknown): CommandError {
+  const message = `Cannot copy the readers of ${path}: its latest version was written by ${formatNameAndId(context, writer)}, who is revoked`;
+  return new CommandError('integrity', message, nameReaders, cause);
 }

@@ -1,9 +1,11 @@
 /** Tests `secret import` and `secret export`, and the commands for a secret's keys, against a real service. @module */
-import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
+import { chmodSync, existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { beforeAll, describe, expect, jest, test } from '@jest/globals';
 import { LetterlockClient, type Identity } from '@letterlock/client';
+import { openLocalFiles } from '../../program/context.ts';
 import { SharedFile } from '../../state/json-file.ts';
 import { useInProcessService } from '../../testing/in-process-service.ts';
+import { finish, program, startProgram } from '../../testing/run-cli.ts';
 import { createCommandRunner, readTable } from '../../testing/secret-commands.ts';
 
 const service = useInProcessService();
@@ -108,17 +110,44 @@ describe('secret import', () => {
   test('does not copy the readers that an unknown writer chose', async () => {
     const mallory = await service.server.createIdentity('mallory', [{ path: 't', verbs: ['write'] }]);
     await service.server.client(mallory).writeSecret({ path: 't/trap', content: 'x', to: [alice.id, mallory.id] });
-    expect((await run(`secret import ${saveJson({ k: 'v' })} --path t/trap --overwrite`)).stdout).toContain(
-      'you have not pinned',
-    );
+    const line = `secret import ${saveJson({ k: 'v' })} --path t/trap --overwrite`;
+    for (const each of [`${line} --dry-run`, line]) expect((await run(each)).stdout).toContain('you have not pinned');
     expect(await client.secretVersions('t/trap')).toHaveLength(1);
   });
 
+  test('says who receives an overwritten value that the caller cannot read back', async () => {
+    await run('secret write t/theirs --from-literal k=old', 'bob');
+    expect(readTable(await run(`secret import ${saveJson({ k: 'v' })} --path t/theirs --overwrite`))).toEqual([
+      `t/theirs overwritten its readers stay bob (${bob.id}), without you`,
+    ]);
+  });
+
+  test('predicts in a dry run that the readers of a revoked writer are not copied', async () => {
+    await service.addPerson('erin', [{ path: 't', verbs: ['write'] }]);
+    await run('secret write t/left --from-literal k=old --to alice', 'erin');
+    await run('identity revoke erin', 'admin');
+    const { stdout } = await run(`secret import ${saveJson({ k: 'v' })} --path t/left --overwrite --dry-run`);
+    expect(stdout).toMatch(/failed .*who is revoked/);
+  });
+
+  test('compares the expiry time if the source has one, and reports an expiry that the source lacks', async () => {
+    await run('secret write t/ttl --from-literal k=v --expires 1h');
+    const secrets = [{ path: 't/ttl', values: { k: 'v' }, expires_at: Math.floor(Date.now() / 1000) + 7200 }];
+    const later = `secret import ${saveJson({ letterlock_export: 1, secrets })}`;
+    expect((await run(later)).stdout).toMatch(/conflict .*a different expiry time/);
+    expect((await run(`${later} --overwrite`)).stdout).toContain('overwritten');
+    expect((await run(later)).stdout).toContain('unchanged');
+    const overwrite = (k: string): ReturnType<typeof run> =>
+      run(`secret import ${saveJson({ k })} --path t/ttl --overwrite`);
+    expect((await overwrite('v')).stdout).toMatch(/unchanged +it expires at/);
+    expect((await overwrite('w')).stdout).toMatch(/overwritten +it no longer expires/);
+  });
+
   test('imports to the path of a removed secret, and finds a missing permission in a dry run', async () => {
-    await run('secret write t/removed --from-literal k=old');
+    await run('secret write t/removed --from-literal k=old --to alice bob');
     await run('secret remove t/removed --yes');
     expect(readTable(await run(`secret import ${saveJson({ k: 'v' })} --path t/removed`))).toEqual([
-      't/removed created',
+      `t/removed created version 1 had expired or was destroyed; bob (${bob.id}) loses access`,
     ]);
     const denied = await run(`secret import ${saveJson({ k: 'v' })} --path other --dry-run`);
     expect(denied).toMatchObject({ status: 4, stdout: expect.stringContaining('you lack the permission write') });
@@ -150,7 +179,7 @@ describe('secret export', () => {
     expect(statSync(file).mode & 0o777).toBe(0o600);
     expect((await client.status(wrap.id)).receipt.st).toBe('STORED');
     expect(readTable(await run(`secret import ${file}`))).toEqual([
-      't/out unchanged',
+      expect.stringMatching(/^t\/out unchanged it expires at /),
       't/out/deep/text unchanged',
       't/out/keys unchanged',
     ]);
@@ -171,11 +200,43 @@ describe('secret export', () => {
     expect(readdirSync(service.home.folder).filter((name) => name.includes('broken'))).toEqual([]);
   });
 
+  test('warns if the shell redirects it to a file that other users can read', async () => {
+    await run('secret write t/redirected --from-literal k=v');
+    const file = commands.save('redirected.json', '');
+    chmodSync(file, 0o644);
+    const words = ['-c', '"$0" secret export t/redirected > "$1"', program, file];
+    const { status, stderr } = await finish(startProgram('sh', words, service.as('alice')));
+    expect([status, stderr]).toEqual([0, expect.stringContaining('Other users can read the file')]);
+  });
+
   test('refuses the paths of SecretBindings, whose secrets may open only once', async () => {
     const file = service.home.path('bindings.json');
     expect((await run(`secret export k8s/shop --out ${file}`)).stderr).toContain('holds the secrets of SecretBindings');
     expect(existsSync(file)).toBe(false);
   });
+});
+
+test('a rolled-back secret is named and stops no other, and only --overwrite with --to replaces it', async () => {
+  const line = `secret import ${saveJson({ a: { k: 'v' }, b: { k: 'v' } })} --path t/back`;
+  await run(`${line} --to bob`);
+  openLocalFiles(service.home).knownSecrets.forService(service.server.fingerprint).set('t/back/a', 3);
+  const file = service.home.path('back.json');
+
+  const exported = await run(`secret export t/back --out ${file}`);
+  const imported = await run(`${line} --overwrite`);
+  const unshared = await run('secret unshare t/back --recursive --with bob');
+
+  expect([exported.status, imported.status, unshared.status]).toEqual([8, 8, 8]);
+  expect(exported.stderr).toMatch(/t\/back\/a is not exported: .*version 3 was seen before/);
+  expect(JSON.parse(readFileSync(file, 'utf8'))).toMatchObject({ secrets: [{ path: 't/back/b' }] });
+  expect(readTable(imported)).toEqual(['t/back/b unchanged', expect.stringMatching(/^t\/back\/a unverified /)]);
+  expect(readTable(unshared)).toEqual([
+    expect.stringMatching(/^t\/back\/a unverified yes /),
+    't/back/b unshared yes known keys: k',
+  ]);
+  expect((await run(`${line} --to alice`)).status).toBe(8);
+  expect((await run(`${line} --overwrite --to alice`)).status).toBe(0);
+  expect(await client.secretReaders('t/back/a')).toMatchObject({ ver: 4, readers: [alice.id] });
 });
 
 describe('a secret with keys at a path', () => {

@@ -5,7 +5,12 @@ import { CommandError, createUsageError } from '../../errors/exit-status.ts';
 import { defineCommand, type OptionValues } from '../../program/command.ts';
 import type { Context } from '../../program/context.ts';
 import { parseSelection } from '../../secret-folders/list-below.ts';
-import { countSecrets, processSecrets, summariseResults } from '../../secret-folders/many-secrets.ts';
+import {
+  countSecrets,
+  processSecrets,
+  refuseIfUnverified,
+  summariseResults,
+} from '../../secret-folders/many-secrets.ts';
 import { eraseSource, type ImportSource } from '../../secret-transfer/import-source.ts';
 import { planImport, type ImportPlan, type ImportRow } from '../../secret-transfer/plan-import.ts';
 import { readImportFile } from '../../secret-transfer/read-import-file.ts';
@@ -35,7 +40,8 @@ export const secretImportCommand = defineCommand({
     'and VAULT_CACERT, or their BAO_ counterparts.\n\n' +
     'A secret that already has the same value is left unchanged, so you can run the command again after an ' +
     'interruption. If a secret has a different value, or a name that Letterlock cannot hold, the command reports it, ' +
-    'imports the others, and exits with status 2. The status is 4 if the only failures were refused requests.\n\n' +
+    'imports the others, and exits with status 2. The status is 4 if the only failures were refused requests, and 8 ' +
+    'if a stored secret failed verification.\n\n' +
     'To move a Kubernetes Secret into a SecretBinding, use "letterlock import secret NAME".',
   arguments: { '[file]': 'the file to import, or - for standard input' },
   options,
@@ -100,6 +106,7 @@ const resultOrder: readonly ImportRow['result'][] = [
   'conflict',
   'invalid',
   'failed',
+  'unverified',
 ];
 
 function report({ output }: Context, unsorted: readonly ImportRow[], isDryRun: boolean): void {
@@ -109,6 +116,7 @@ function report({ output }: Context, unsorted: readonly ImportRow[], isDryRun: b
   output.note(
     `${countSecrets(rows.length)}: ${summariseResults(rows)}.${isDryRun ? ' This was a dry run, so nothing was changed.' : ''}`,
   );
+  refuseIfUnverified(rows.filter(({ result }) => result === 'unverified').length);
   const problems = rows.filter(({ result }) => ['conflict', 'invalid', 'failed'].includes(result));
   if (problems.length === 0) return;
   throw new CommandError(

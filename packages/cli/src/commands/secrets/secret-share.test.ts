@@ -1,6 +1,6 @@
 /** Tests the commands that list a whole folder and change its readers, against a real service. @module */
-import { beforeAll, describe, expect, test } from '@jest/globals';
-import type { Identity } from '@letterlock/client';
+import { beforeAll, describe, expect, jest, test } from '@jest/globals';
+import { IntegrityError, LetterlockClient, type Identity } from '@letterlock/client';
 import { useInProcessService } from '../../testing/in-process-service.ts';
 import { createCommandRunner, readTable } from '../../testing/secret-commands.ts';
 
@@ -81,6 +81,13 @@ describe('secret unshare', () => {
     expect(readTable(await run('secret unshare t/destroyed --with carol'))).toEqual([
       expect.stringContaining('unchanged unknown'),
     ]);
+  });
+
+  test('lists a secret for rotation if the version that the reader wrote fails verification', async () => {
+    await write('t/forged', 'alice', 'carol');
+    const error = new IntegrityError('bad_content', 'Cannot decrypt');
+    using _ = jest.spyOn(LetterlockClient.prototype, 'readSecret').mockRejectedValue(error);
+    expect(readTable(await run('secret unshare t/forged --with carol'))).toEqual(['t/forged unchanged yes']);
   });
 
   test('fails for a secret that the caller cannot read, and for the last reader', async () => {

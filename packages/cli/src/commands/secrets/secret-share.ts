@@ -14,7 +14,12 @@ import type { Context } from '../../program/context.ts';
 import { addReaders, removeReaders, type ReaderChange } from '../../secret-folders/change-readers.ts';
 import { findExposure, type Exposure } from '../../secret-folders/find-exposure.ts';
 import { findSelected, parseSelection, type Selection } from '../../secret-folders/list-below.ts';
-import { countSecrets, processSecrets, summariseResults } from '../../secret-folders/many-secrets.ts';
+import {
+  countSecrets,
+  processSecrets,
+  refuseIfUnverified,
+  summariseResults,
+} from '../../secret-folders/many-secrets.ts';
 import { warnOfDropped } from '../../secrets/lost-readers.ts';
 import { checkSecretPath, fetchReaders } from '../../secrets/secret-options.ts';
 import { runSecretOperation } from '../../wraps/refusals.ts';
@@ -32,7 +37,8 @@ export const secretShareCommand = defineCommand({
     'service cannot decrypt the secret, and you need the permissions read and write. The new readers need the ' +
     'permission read. Revoked readers are dropped, with a warning.\n\n' +
     'With --recursive, a secret that the new readers already have is left unchanged, so you can run the command ' +
-    'again after an interruption. If a secret cannot be shared, the command continues, and exits with status 4.',
+    'again after an interruption. If a secret cannot be shared, the command continues, and exits with status 4, ' +
+    'or 8 if the secret failed verification.',
   arguments: pathArgument,
   options: { '--with <name...>': 'the readers to add, as ids or pinned names', ...folderOptions },
   examples: {
@@ -82,7 +88,7 @@ export const secretUnshareCommand = defineCommand({
   description:
     'Writes the latest version again without the given readers, and lists the secrets that they could read or ' +
     'wrote. You must be a reader, and you need the permissions read and write. If a secret cannot be changed, the ' +
-    'command continues, and exits with status 4.\n\n' +
+    'command continues, and exits with status 4, or 8 if the secret failed verification.\n\n' +
     'A former reader may remember a value, and can read older versions until an admin deletes their grant or ' +
     'revokes their identity. The ROTATE column therefore says whether the current value is in a version that they ' +
     'knew. Run the command again, or with --dry-run, to see which secrets are left to rotate.',
@@ -105,7 +111,9 @@ export const secretUnshareCommand = defineCommand({
       ...(await removeReaders(context, connected, path, { removed, isDryRun })),
       ...(await findExposure(context, connected, path, removed)),
     }));
-    const rows = all.filter(({ result, knownVersions }) => result === 'failed' || knownVersions.length > 0);
+    const rows = all.filter(
+      ({ result, knownVersions }) => ['failed', 'unverified'].includes(result) || knownVersions.length > 0,
+    );
     output.list('secrets', rows, ['PATH', 'RESULT', 'ROTATE', 'DETAIL'], (row) => [
       row.path,
       row.result,
@@ -173,6 +181,7 @@ function summarise(rows: readonly ReaderChange[], isDryRun: boolean): string {
 }
 
 function refuseIfFailed(action: string, rows: readonly ReaderChange[]): void {
+  refuseIfUnverified(rows.filter(({ result }) => result === 'unverified').length);
   const { length } = rows.filter(({ result }) => result === 'failed');
   if (length === 0) return;
   const next = 'the list gives each reason; ask one of their readers with the permission write to run the same command';
