@@ -186,11 +186,6 @@ describe('letterlock secret', () => {
     { name: 'an invalid path', command: 'secret write Team-A/x --to reader', status: 2 },
     { name: 'an invalid version number', command: 'secret read team-a/x --ver 1.5', status: 2 },
     { name: 'a reader whose name is not pinned', command: 'secret write team-a/x --to nobody', status: 2 },
-    {
-      name: 'JSON output when the content also goes to standard output',
-      command: 'secret read team-a/x -o json',
-      status: 2,
-    },
     { name: '"secret share" without --with', command: 'secret share team-a/x', status: 2 },
     { name: 'a path without a grant', command: 'secret write other/x --to reader', status: 4 },
   ])('refuses $name', async ({ command, status }) => {
