@@ -10,6 +10,8 @@ export class StoreFaultInjector {
   transactionsFail: string | undefined;
   /** The delay before each call. */
   delayMilliseconds = 0;
+  /** If set, every call waits until this promise resolves. */
+  held: Promise<void> | undefined;
   /**
    * Decides whether to corrupt an entry before returning it.
    * @param request - The range request, or undefined in a transaction.
@@ -44,6 +46,7 @@ export class StoreFaultInjector {
   });
 
   async #trouble(reason: string | undefined): Promise<void> {
+    if (this.held !== undefined) await this.held;
     if (this.delayMilliseconds > 0) await pause(this.delayMilliseconds);
     if (reason !== undefined) throw new ProblemError('unavailable', { reason });
   }

@@ -4,6 +4,7 @@ import type { IncomingMessage } from 'node:http';
 import { get } from 'node:https';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { setTimeout as delay } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { createSelfSignedCertificate, generateSigningKey } from '@letterlock/crypto';
 import { limits, routes } from '@letterlock/protocol';
@@ -19,6 +20,13 @@ const json = { 'Content-Type': 'application/json' };
 const visit = (base: string, headers: Readonly<Record<string, string>> = {}, sent = body): Promise<Response> =>
   fetch(new URL(routes.visitLink.path, base), { method: 'POST', headers: { ...json, ...headers }, body: sent });
 
+/** Builds a well-formed request for an unknown link, with a payload of this many characters. */
+function buildLargeBody(length: number): string {
+  const [jws, jwe] = ['AA.AA.AA', 'AA.AA.AA.AA.AA'];
+  const envelope = { hdr: 'AA', payload: `AA..AA.${'A'.repeat(length)}.AA`, sig: jws, slots: [jwe], v: 1 };
+  return JSON.stringify({ envelope, token: 'A'.repeat(43) });
+}
+
 /** Starts a server that is closed at the end of the block. */
 async function start(
   flags: Readonly<Record<string, string>>,
@@ -32,7 +40,7 @@ describe('the web listener', () => {
   let server: TestServer;
   let page: string;
   beforeAll(async () => {
-    server = await startTestServer({ ...web, 'web-requests-per-minute': '1000' }, { decorateStore: faults.wrap });
+    server = await startTestServer({ ...web, 'web-requests-per-minute': '10000' }, { decorateStore: faults.wrap });
     page = server.pageUrl!;
   });
   afterAll(() => server.close());
@@ -84,11 +92,36 @@ describe('the web listener', () => {
     expect(response.headers.get('Access-Control-Allow-Origin')).toBeNull();
   });
 
-  test('refuses requests instead of queueing them behind a slow store', async () => {
-    faults.delayMilliseconds = 1000;
-    const responses = await Promise.all(Array.from({ length: 100 }, () => visit(page)));
-    faults.delayMilliseconds = 0;
-    expect(new Set(responses.map(({ status }) => status))).toEqual(new Set([404, 429]));
+  test('refuses a body with many values without parsing it', async () => {
+    const response = await visit(page, {}, JSON.stringify({ token: Array.from({ length: 258 }, () => 1) }));
+    expect(await response.json()).toMatchObject({ code: 'bad_encoding', detail: 'The body has too many values' });
+  });
+
+  test.each([
+    { size: 'small', count: 65, sent: body },
+    { size: 'large', count: 33, sent: buildLargeBody(262_144) },
+  ])(
+    'refuses the last of $count $size requests instead of queueing it behind a slow store',
+    async ({ count, sent }) => {
+      const { promise, resolve } = Promise.withResolvers<void>();
+      faults.held = promise;
+      const responses = Array.from({ length: count }, () => visit(page, {}, sent));
+      await Promise.race([...responses, delay(20_000, undefined, { ref: false })]);
+      resolve();
+      const statuses = (await Promise.all(responses)).map(({ status }) => status);
+      expect(statuses.filter((status) => status !== 404)).toEqual([429]);
+    },
+    30_000,
+  );
+
+  test("counts the size of a guest's body on the API too", async () => {
+    const client = await server.connect();
+    const request = { method: 'POST', path: routes.visitLink.path, body: buildLargeBody(60 * 16_384) };
+    const statuses: number[] = [];
+    // The counts start again each minute, so up to twice the limit can pass.
+    while (statuses.length < 22 && !statuses.includes(429)) statuses.push((await client.send(request)).status);
+    client.close();
+    expect(statuses.slice(-2)).toEqual([404, 429]);
   });
 
   test('serves the page but no link while the service is sealed, and logs no token', async () => {
@@ -135,6 +168,13 @@ test('a page that is hosted elsewhere is the only allowed origin, and each clien
   const { status, headers } = await visitFrom('192.0.2.1');
   expect([status, headers.has('Retry-After'), headers.get('Access-Control-Allow-Origin')]).toEqual([429, true, Origin]);
   expect((await visitFrom('192.0.2.2')).status).toBe(404);
+});
+
+test('a large body counts as several requests on the web listener', async () => {
+  await using running = await start({ ...web, 'web-requests-per-minute': '10' });
+  const page = running.server.pageUrl!;
+  expect((await visit(page, {}, buildLargeBody(9 * 16_384))).status).toBe(404);
+  expect((await visit(page)).status).toBe(429);
 });
 
 test('the web listener serves HTTPS with the configured certificate', async () => {

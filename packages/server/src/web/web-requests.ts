@@ -49,6 +49,8 @@ export interface WebRequestOptions {
 
 /** The number of requests that may use the store at a time. Further requests are refused instead of queued. */
 const maxConcurrentVisits = 64;
+/** A request takes one of those places for each part of this size, so that waiting bodies cannot fill the memory. */
+const bytesPerVisit = 262_144;
 
 /** Creates the function that serves one request. */
 export function createWebHandler(
@@ -107,17 +109,20 @@ export function createWebHandler(
       response.writeHead(204, preflightHeaders).end();
       return 0;
     }
-    rates.admit(findClientAddress(socket.remoteAddress ?? '', headers['x-forwarded-for']?.toString(), proxies));
+    const address = findClientAddress(socket.remoteAddress ?? '', headers['x-forwarded-for']?.toString(), proxies);
+    rates.admit(address);
     checkBodyHeaders(request);
     if (services.unsealed() === undefined) throw new ProblemError('sealed');
     trackBody(request);
     const { bytes } = await receiveBody(request);
-    if (visits >= maxConcurrentVisits) {
+    rates.admitBody(address, bytes.length);
+    const places = Math.ceil(bytes.length / bytesPerVisit);
+    if (visits + places > maxConcurrentVisits) {
       const detail = 'The service is busy with other links: try again';
       throw new ProblemError('rate', { reason: 'requests_at_once', detail, retryAfterSeconds: 1 });
     }
-    visits += 1;
-    const result = await visitLink(services, 'web', requestId, bytes).finally(() => (visits -= 1));
+    visits += places;
+    const result = await visitLink(services, 'web', requestId, bytes).finally(() => (visits -= places));
     sendSuccess(response, result, { requestId, nonce: undefined, isLast: false });
     return result.body.length;
   }

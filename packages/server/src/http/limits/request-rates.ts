@@ -11,6 +11,8 @@ import { getNetwork } from './failed-proofs.ts';
 const windowSeconds = 60;
 /** The limit for all sources together, as a multiple of the limit for one source. */
 const totalFactor = 10;
+/** The number of bytes in a body that count as one further request. Only a submitted secret is larger than this. */
+const bytesPerRequest = 16_384;
 
 export class RequestRates {
   readonly #clock: Pick<MachineClock, 'monotonicSeconds'>;
@@ -30,6 +32,19 @@ export class RequestRates {
    * @throws 'rate' if the source, or all sources together, have reached their limit.
    */
   admit(address: string): void {
+    this.#count(address, 1);
+  }
+
+  /**
+   * Counts the size of a request that `admit` has counted. Call it before parsing the body, because the cost of parsing
+   * grows with the size.
+   * @throws 'rate' if the body is large, and the source or all sources together have reached their limit.
+   */
+  admitBody(address: string, bytes: number): void {
+    if (bytes >= bytesPerRequest) this.#count(address, Math.floor(bytes / bytesPerRequest));
+  }
+
+  #count(address: string, requests: number): void {
     const now = this.#clock.monotonicSeconds();
     if (now >= this.#since + windowSeconds) {
       this.#counts.clear();
@@ -43,12 +58,14 @@ export class RequestRates {
       throw new ProblemError('rate', {
         reason: isSourceOver ? 'guest_rate' : 'guest_rate_total',
         detail: isSourceOver
-          ? `This address has sent ${this.#perMinute} requests within one minute: wait, and try again`
+          ? 'This address has sent too many requests, or too much data, within one minute: wait, and try again'
           : 'The service is receiving too many requests for links: wait, and try again',
         retryAfterSeconds: this.#since + windowSeconds - now,
       });
     }
-    this.#counts.set(source, count + 1);
-    this.#total += 1;
+    // A source never counts for more than its own limit, so it still takes ten sources to use up the total.
+    const counted = Math.min(requests, this.#perMinute - count);
+    this.#counts.set(source, count + counted);
+    this.#total += counted;
   }
 }
