@@ -28,8 +28,12 @@ export interface SeenLink {
 /** One request about a link. */
 export interface LinkTask {
   readonly id: string;
-  /** Decides what to change, or throws to refuse. It is called again if another request changed the link first. */
-  readonly decide: (record: LinkRecord) => LinkChange | undefined;
+  /**
+   * Decides what to change, or throws to refuse. It is called again if another request changed the link first.
+   * @param record - The state that callers see, from `showLink`.
+   * @param stored - The state in the store.
+   */
+  readonly decide: (record: LinkRecord, stored: LinkRecord) => LinkChange | undefined;
   readonly buildFacts: (act: AuditAct) => AuditFacts;
 }
 
@@ -49,7 +53,7 @@ export function runLinkTask(parts: LinkParts, task: LinkTask): Promise<SeenLink>
   return retrying(async () => {
     const { value: stored, unchanged } = await findLink(parts, task.id);
     const record = await showLink(parts, stored);
-    const change = task.decide(record);
+    const change = task.decide(record, stored);
     if (change === undefined) return { record, revision: unchanged.revision };
     const { isApplied, revision } = await commitChange(parts.store, parts.audit, [task.buildFacts(change.act)], {
       compare: [unchanged],

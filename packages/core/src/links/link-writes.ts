@@ -13,7 +13,9 @@ export function buildChangeWrites(barrier: Barrier, { next, envelope }: LinkChan
   return envelope === undefined ? [state] : [state, { do: 'put', key, value: barrier.encrypt(path, envelope) }];
 }
 
-/** Builds the deletions for a link in a final state, after which the service knows nothing about the link. */
+/** Builds the deletions for a finished link, after which the service knows nothing about the link. */
 export function buildPurgeWrites(barrier: Barrier, record: LinkRecord): readonly Operation[] {
-  return [linkStates.getKey(barrier, record), linkOwners.getKey(barrier, record)].map((key) => ({ do: 'delete', key }));
+  const keys = [linkStates.getKey(barrier, record), linkOwners.getKey(barrier, record)];
+  // The envelope still exists if the link's final state was never stored.
+  return [...keys, barrier.getKey(getEnvelopePath(record.id))].map((key) => ({ do: 'delete', key }));
 }

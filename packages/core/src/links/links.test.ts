@@ -94,6 +94,17 @@ describe('creating a link', () => {
     await expect(world.visit(links[0]!)).rejects.toMatchObject({ code: 'not_found' });
     expect((await world.visit(links[1]!)).st).toBe('REVOKED');
   });
+
+  test('also deletes the oldest link, with its secret, if the store does not record yet that it is finished', async () => {
+    const world = new LinkWorld({ liveLinksPerIdentity: 101 });
+    const oldest = await world.create('send');
+    world.clock.advance(1);
+    for (let count = 0; count < 100; count += 1) await world.create('request');
+    world.clock.advance(day);
+    await world.create('request');
+    await expect(world.visit(oldest)).rejects.toMatchObject({ code: 'not_found' });
+    expect(await world.hasEnvelope(oldest)).toBe(false);
+  });
 });
 
 describe('the owner', () => {
@@ -289,6 +300,24 @@ describe('the end of a link', () => {
     const link = await confirmSend(world);
     world.setKeyset(owner, undefined);
     await expect(world.visit(link, guest, 'open')).rejects.toMatchObject({ members: { st: 'REVOKED' } });
+  });
+
+  test('revoking the link of a revoked owner deletes the secret, and is audited', async () => {
+    const world = new LinkWorld();
+    const link = await world.create('send');
+    world.setKeyset(owner, undefined);
+    await world.links.revoke(world.permit('link.revoke', link, admin));
+    expect(await world.hasEnvelope(link)).toBe(false);
+    expect(await world.listActs()).toEqual(['link.create', 'link.revoke']);
+  });
+
+  test('a revoked request stays revoked if its owner returns to the pinned key', async () => {
+    const world = new LinkWorld();
+    const link = await world.create('request');
+    world.setKeyset(owner, stranger.keyset);
+    await world.links.revoke(world.permit('link.revoke', link));
+    world.setKeyset(owner, owner.keyset);
+    expect((await world.visit(link)).st).toBe('REVOKED');
   });
 
   test('an expired link is refused at once, loses its secret in a sweep, and is forgotten a week later', async () => {

@@ -177,7 +177,9 @@ export class Links {
   revoke(permitted: Permitted<'link.revoke'>): Promise<OwnerView> {
     const mayRevoke = ({ path }: LinkRecord): boolean =>
       permitted.caller.isAdmin || (path !== undefined && permitted.allows('destroy', path));
-    return this.#run(permitted, decideRevoke, mayRevoke);
+    // A link that only appears revoked, because of its owner's keys, still holds its secret and could work again.
+    const decide: Decide = (record, now, stored) => decideRevoke(record.st === 'REVOKED' ? stored : record, now);
+    return this.#run(permitted, decide, mayRevoke);
   }
 
   /**
@@ -197,9 +199,9 @@ export class Links {
   #buildTask({ caller, action }: Permitted<LinkAct>, decide: Decide, isOtherAllowed?: IsAllowed): LinkTask {
     return {
       id: action.id,
-      decide: (record) => {
+      decide: (record, stored) => {
         if (record.owner !== caller.id && isOtherAllowed?.(record) !== true) throw createUnknownLinkError('not_owner');
-        return decide(record, this.#options.clock.nowSeconds());
+        return decide(record, this.#options.clock.nowSeconds(), stored);
       },
       buildFacts: (act) => buildCallerFacts(caller, act, formatLinkObject(action)),
     };
@@ -213,9 +215,10 @@ export class Links {
       const same = own.find(({ value }) => value.id === record.id);
       if (same !== undefined)
         return { created: false, record: await showLink(this.#options, same.value), revision: same.unchanged.revision };
-      const finished = own.filter(({ value }) => !isLiveLink(value.st));
       const shown = await Promise.all(own.map(({ value }) => showLink(this.#options, value)));
-      if (shown.filter(({ st }) => isLiveLink(st)).length >= quota.liveLinksPerIdentity) {
+      // Every link must count as either live or finished, or an owner could store links without limit.
+      const finished = own.filter((_, index) => !isLiveLink(shown[index]!.st));
+      if (own.length - finished.length >= quota.liveLinksPerIdentity) {
         throw new ProblemError('rate', {
           reason: 'live_links_quota',
           detail: `The caller already has ${quota.liveLinksPerIdentity} open links: revoke one, or wait until one is used or expires`,
@@ -284,5 +287,5 @@ export class Links {
 }
 
 type LinkItem = ListLinksResponse['items'][number];
-type Decide = (record: LinkRecord, now: number) => LinkChange | undefined;
+type Decide = (record: LinkRecord, now: number, stored: LinkRecord) => LinkChange | undefined;
 type IsAllowed = (record: LinkRecord) => boolean;
