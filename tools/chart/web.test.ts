@@ -48,7 +48,18 @@ test('serves TLS itself, and ignores X-Forwarded-For, without an Ingress', () =>
   expect(server).toContain(JSON.stringify({ name: 'LETTERLOCK_WEB_PROXIES', value: '0' }));
 });
 
-test('refuses to turn the page on without its origin', () => {
-  const { stderr } = renderChart(JSON.stringify({ ...minimalValues, web: { enabled: true } }));
-  expect(stderr).toContain('web.origin: need');
+test.each([
+  { name: 'no origin', values: { web: { enabled: true } }, message: 'web.origin: need' },
+  {
+    name: "the webhook on the web listener's port",
+    values: { web: { enabled: true, origin }, webhook: { port: 8080 } },
+    message: 'webhook.port: got 8080',
+  },
+  {
+    name: 'a page URL that the server would refuse',
+    values: { web: { enabled: true, origin, pageUrl: 'https://static.example.com/my%20page/' } },
+    message: 'pageUrl',
+  },
+])('refuses to turn the page on with $name', ({ values, message }) => {
+  expect(renderChart(JSON.stringify({ ...minimalValues, ...values })).stderr).toContain(message);
 });

@@ -160,6 +160,9 @@ init.threshold: got {{ .Values.init.threshold }}, need at most the number of ini
 {{- if and (.Values.web).enabled (not (.Values.web).origin) }}
 web.origin: need the address at which browsers reach the page, such as https://secrets.example.com, because web.enabled is true
 {{- end }}
+{{- if and (.Values.web).enabled (eq (include "letterlock.webhookPort" .) "8080") }}
+webhook.port: got 8080, need another port, such as 10260, because web.enabled is true and the web listener uses 8080
+{{- end }}
 {{- if and (eq .Values.mode "transient") (gt (int (include "letterlock.replicas" .)) 1) }}
 replicas: got {{ include "letterlock.replicas" . }}, need 1 in transient mode, because replicas cannot share an in-memory store
 {{- end }}
