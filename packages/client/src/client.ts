@@ -262,7 +262,7 @@ export class LetterlockClient implements Disposable {
   /**
    * Admits the invited person whose keys have this code, and creates the grants that the invitation promises. An
    * unexpired grant that the person already has on the same path is kept. After an interruption, call this method again
-   * with the same code. A timeout applies to each request.
+   * with the same code. Once the person has joined, the method changes nothing. A timeout applies to each request.
    * @throws The errors of `confirmLink` and `operate`.
    * @throws LetterlockError 'denied' with the reason `quorum_needed` if the service demands more admins' signatures.
    */

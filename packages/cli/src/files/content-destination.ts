@@ -37,8 +37,11 @@ export const deliveryOptions = {
   '--raw': 'print to a terminal without escaping control characters',
 } as const;
 
-/** The parsed options that say where and how decrypted content is written. `ack` is false with `--no-ack`. */
-export type DeliveryOptions = OptionValues<typeof deliveryOptions> & { readonly ack: boolean };
+/** The parsed options that say where and how decrypted content is written. */
+export type DeliveryOptions = OptionValues<typeof deliveryOptions> & {
+  /** Whether the command acknowledges the content. It is `always` for a command that has no option `--no-ack`. */
+  readonly ack: boolean | 'always';
+};
 
 /**
  * Throws a usage error if the content and JSON output would both go to standard output.
@@ -95,8 +98,8 @@ function toFile(context: Context, file: string, isReplacing: boolean): Delivery 
 }
 
 function toTerminal(context: Context, options: DeliveryOptions): Delivery {
-  const advice = 'write to a file with --out, or skip the acknowledgement with --no-ack';
-  if (options.ack) requireTerminal(context.terminal, 'Cannot wait for a key press', advice);
+  const advice = `write to a file with --out${options.ack === 'always' ? '' : ', or skip the acknowledgement with --no-ack'}`;
+  if (options.ack !== false) requireTerminal(context.terminal, 'Cannot wait for a key press', advice);
   return {
     file: undefined,
     deliver: async (content, note) => {
@@ -104,7 +107,7 @@ function toTerminal(context: Context, options: DeliveryOptions): Delivery {
       else process.stdout.write(escapeBytesForTerminal(content));
       if (content.at(-1) !== 0x0a) process.stdout.write('\n');
       if (note !== undefined) context.output.note(`${note[0]!.toUpperCase()}${note.slice(1)}.`);
-      else if (options.ack)
+      else if (options.ack !== false)
         await waitForKey(
           context.terminal,
           'Press a key when you have saved the secret. It is then deleted permanently from the service. ',

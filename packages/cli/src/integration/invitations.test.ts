@@ -3,7 +3,7 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { beforeAll, expect, test } from '@jest/globals';
-import { createIdentity, formatInvitation, type LetterlockClient } from '@letterlock/client';
+import { createIdentity, formatInvitation, type InvitationOptions, type LetterlockClient } from '@letterlock/client';
 import { KnownIdentitiesFile } from '../state/known-identities.ts';
 import { KnownServersFile } from '../state/known-servers.ts';
 import { useInProcessService } from '../testing/in-process-service.ts';
@@ -16,8 +16,8 @@ beforeAll(() => {
   admin = service.server.client(service.server.admin);
 });
 
-async function invite(label = 'carol', fingerprint = service.server.fingerprint) {
-  const { id, token } = await admin.createInvitation({ label });
+async function invite(label = 'carol', fingerprint = service.server.fingerprint, grants?: InvitationOptions['grants']) {
+  const { id, token } = await admin.createInvitation({ label, grants });
   return { id, token, text: formatInvitation({ addresses: [service.server.address], fingerprint, token }) };
 }
 
@@ -56,12 +56,13 @@ test('join refuses an invitation that contradicts a pin or --trust', async () =>
   expect(pinned).toMatchObject({ status: 8, stderr: expect.stringContaining('trust remove') });
 });
 
-test('link confirm leaves a pinned name alone, and link revoke warns that the admission stays', async () => {
+test('link confirm leaves a pinned name alone and reports an expired grant, and link revoke warns that the admission stays', async () => {
   const [earlier, later] = [await service.addPerson('dave'), createIdentity()];
-  const { id, token, text } = await invite('dave');
+  const { id, token, text } = await invite('dave', undefined, [{ path: 'team-a', verbs: ['read'], until: 1 }]);
   const { code } = await service.server.client(later).acceptInvitation(token);
   const confirmed = await service.run('admin', `link confirm ${text} ${code}`);
   expect(confirmed).toMatchObject({ status: 0, stderr: expect.stringContaining('still pinned') });
+  expect(confirmed.stderr).toMatch(/no grant on team-a.* --verbs read --for DURATION/);
   expect(new KnownIdentitiesFile(service.home.config).resolve('dave')).toBe(earlier.id);
   expect((await service.run('admin', `link revoke ${id}`)).stderr).toContain(`identity revoke ${later.id}`);
 });

@@ -123,3 +123,9 @@ test('a revoked link is listed as revoked, and its guest is told so', async () =
     stderr: expect.stringContaining('revoked'),
   });
 });
+
+test('link open suggests only its own option --out when it cannot wait for a key press', async () => {
+  const options = { ...service.as('alice'), withoutInput: true };
+  const { status, output } = await runAtTerminal(['link', 'open', 'A'.repeat(22)], [], options);
+  expect([status, output.trim()]).toEqual([2, expect.stringMatching(/write to a file with --out$/)]);
+});

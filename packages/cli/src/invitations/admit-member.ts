@@ -27,16 +27,10 @@ export async function admitMember(
   const { link, member, grants } = await confirming.catch((error: unknown) => {
     throw explainConfirmationRefusal(error);
   });
-  const { label: name, grants: promised = [] } = link.descriptor;
+  const name = link.descriptor.label;
   if (name !== undefined) pinMember(context, name, member.id);
   context.knownIdentities.storeKeyset(member);
-  for (const [index, grant] of grants.entries()) {
-    const wanted = promised[index]!;
-    const isCovered = wanted.verbs.every((verb) => grant.verbs.includes(verb));
-    if (isCovered && grant.until === wanted.until) continue;
-    const replace = suggest(`grant put --who ${member.id} --path ${grant.path} --verbs ${wanted.verbs.join(',')}`);
-    output.warn(`This key already has a different grant on ${grant.path}, which was kept. To replace it: ${replace}`);
-  }
+  warnOfDifferentGrants(context, { link, member, grants });
   const { state, at } = choice.isWaiting ? await waitUntilJoined(context, connected, link) : link;
   output.result({ id, state, at, member: member.id, name, grants }, [
     ['admitted', member.id],
@@ -49,6 +43,21 @@ export async function admitMember(
       'The key is registered as soon as its owner\'s "letterlock join INVITATION" continues, or is run again.',
     );
   if (name !== undefined) output.note(describeHowToPin(name, member.id));
+}
+
+/** Warns of each promised grant that the member does not have in the promised form. */
+function warnOfDifferentGrants({ output }: Context, { link, member, grants }: ConfirmedInvitation): void {
+  for (const { path, verbs, until } of link.descriptor.grants ?? []) {
+    const grant = grants.find((each) => each.path === path);
+    if (grant !== undefined && grant.until === until && verbs.every((verb) => grant.verbs.includes(verb))) continue;
+    const expiry = until === undefined ? '' : ' --for DURATION';
+    const put = suggest(`grant put --who ${member.id} --path ${path} --verbs ${verbs.join(',')}${expiry}`);
+    output.warn(
+      grant === undefined
+        ? `This key has no grant on ${path}, because the promised grant has expired or the invitation was already used. To create it: ${put}`
+        : `This key already has a different grant on ${path}, which was kept. To replace it: ${put}`,
+    );
+  }
 }
 
 /** The refusals that come before the first change, so that nothing is left half done. */

@@ -11,14 +11,18 @@ export interface TerminalRun {
   readonly output: string;
 }
 
-/** Runs a command line. Each entry of `typing` holds a text to wait for and the text to type in response. */
+/**
+ * Runs a command line. Each entry of `typing` holds a text to wait for and the text to type in response.
+ * @param options - `withoutInput` connects only the output to the terminal.
+ */
 export async function runAtTerminal(
   command: readonly string[],
   typing: readonly (readonly [await: string, type: string])[],
-  options: RunOptions,
+  { withoutInput = false, ...options }: RunOptions & { readonly withoutInput?: boolean },
 ): Promise<TerminalRun> {
   const helper = join(import.meta.dirname, 'pseudo-terminal.py');
-  const child = startProgram('python3', [helper, JSON.stringify(typing), program, ...command], {
+  const shell = withoutInput ? ['sh', '-c', 'exec "$@" < /dev/null', 'sh'] : [];
+  const child = startProgram('python3', [helper, JSON.stringify(typing), ...shell, program, ...command], {
     ...options,
     timeLimitMilliseconds: 40_000,
   });

@@ -17,7 +17,10 @@ export interface ConfirmedInvitation {
   readonly link: Link;
   /** The public keys that have the confirmed code. */
   readonly member: Keyset;
-  /** The member's grants on the invitation's paths. A grant that existed before may differ from the promised one. */
+  /**
+   * The member's grants on the invitation's paths. A grant that existed before may differ from the promised one. A
+   * promised grant is missing if its time is over, or if the member had already joined and does not have it.
+   */
   readonly grants: readonly Grant[];
 }
 
@@ -38,7 +41,8 @@ export async function confirmInvitation(
   id: string,
   { code, ...call }: ConfirmLinkOptions,
 ): Promise<ConfirmedInvitation> {
-  if ((await admin.linkStatus(id, call)).descriptor.kind !== 'invite') {
+  const before = await admin.linkStatus(id, call);
+  if (before.descriptor.kind !== 'invite') {
     const detail = 'The link is not an invitation';
     throw new LetterlockError('conflict', { reason: 'link_kind', detail, outcome: 'not_sent' });
   }
@@ -50,15 +54,19 @@ export async function confirmInvitation(
   const who = chosen.keyset.id;
   const existing = await admin.grants({ ...call, who });
   const nowSeconds = await admin.serverSeconds(call);
+  const isCurrent = ({ until = Infinity }: Pick<Grant, 'until'>): boolean => until > nowSeconds;
+  // An invitation is used once. Otherwise, a removed member could regain access by asking for the same command again.
+  const isUsed = before.state === 'OPENED';
   const grants: Grant[] = [];
   for (const promised of link.descriptor.grants ?? []) {
     // `grant.put` replaces a grant, so a repeated confirmation would undo what an admin has changed in the meantime.
-    const kept = existing.find(({ path, until = Infinity }) => path === promised.path && until > nowSeconds);
+    const kept = existing.find((grant) => grant.path === promised.path && isCurrent(grant));
+    if (kept === undefined && (isUsed || !isCurrent(promised))) continue;
     if (kept === undefined) requireDone(await admin.operate('grant.put', { ...promised, who }, call), who);
     grants.push(kept ?? { ...promised, who });
   }
   // The admission comes last, so that an interruption cannot leave a new member registered without the grants.
-  requireDone(await admin.operate('identity.put', { id: who }, call), who);
+  if (!isUsed) requireDone(await admin.operate('identity.put', { id: who }, call), who);
   return { link, member: chosen.keyset, grants };
 }
 

@@ -108,14 +108,30 @@ describe('confirmInvitation', () => {
   });
 
   test('adds the missing grants of a registered member, and keeps a grant that an admin has changed', async () => {
-    const { id, token, identity, carol, code, grants } = await invite();
+    const { id, identity, carol, code, grants } = await invite();
     const narrowed: Grant = { who: identity.id, path: 'team-a', verbs: ['read'] };
     await admin.confirmLink(id, { code });
     await admin.operate('identity.put', { id: identity.id });
     await admin.operate('grant.put', narrowed);
-    await carol.acceptInvitation(token);
+    await carol.register();
     expect((await admin.confirmInvitation(id, { code })).grants).toEqual([narrowed, grants[1]]);
     expect(await admin.grants({ who: identity.id })).toEqual([narrowed, grants[1]]);
+  });
+
+  test('does not restore a grant that an admin deleted after the person had joined', async () => {
+    const { id, token, identity, carol, code, grants } = await invite();
+    await admin.confirmInvitation(id, { code });
+    await carol.acceptInvitation(token);
+    await admin.operate('grant.delete', { who: identity.id, path: 'team-a' });
+    const operate = jest.spyOn(admin, 'operate');
+    expect((await admin.confirmInvitation(id, { code })).grants).toEqual([grants[1]]);
+    expect(operate).not.toHaveBeenCalled();
+  });
+
+  test('leaves out a promised grant whose time is over', async () => {
+    const { id, token } = await admin.createInvitation({ grants: [{ path: 'team-a', verbs: ['read'], until: 1 }] });
+    const { code } = await server.client(createIdentity()).acceptInvitation(token);
+    expect((await admin.confirmInvitation(id, { code })).grants).toEqual([]);
   });
 
   test('signs nothing if the service reports another guest as the confirmed one', async () => {

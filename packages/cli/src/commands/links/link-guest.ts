@@ -27,7 +27,7 @@ export const linkOpenCommand = defineCommand({
   async run(context, { arguments: [input = ''], options }) {
     const visit = isLinkId(input) ? undefined : openVisit(context, input);
     refuseContentInJson(context, 'open', options.out);
-    using delivery = chooseDelivery(context, { ...options, ack: true });
+    using delivery = chooseDelivery(context, { ...options, ack: 'always' });
     if (visit === undefined) {
       using connected = await connect(context);
       await openSubmission(context, connected, input, delivery).catch((error: unknown) => {

@@ -36,7 +36,7 @@ export const requestCommand = defineCommand({
       throw createUsageError('Cannot use --out with --no-wait', 'give --out to "letterlock link open ID" later');
     const isWaiting = flags.wait && (flags.out !== undefined || (isWatched() && context.terminal.isInteractive));
     if (isWaiting) refuseContentInJson(context, 'wait for the secret', flags.out);
-    using delivery = isWaiting ? chooseDelivery(context, { ...flags, ack: true }) : undefined;
+    using delivery = isWaiting ? chooseDelivery(context, { ...flags, ack: 'always' }) : undefined;
     using connected = await connect(context);
     const creating = connected.client.createRequestLink({ ...settings, signal: context.signal });
     const link = await context.progress('Creating the link', creating).catch((error: unknown) => {
