@@ -258,7 +258,7 @@ describe('a secret with keys at a path', () => {
   test.each([
     ['secret update t/single --from-literal a=1', 'a single value without keys'],
     ['secret read t/single --value a', 'a single value without keys'],
-    ['secret read t/single -o json', 'standard output cannot hold both the content and JSON'],
+    ['secret read t/single --json', 'standard output cannot hold both the content and JSON'],
     ['secret update t/one --remove a', 'no key would be left'],
     ['secret update t/one --remove b', 'has no such key'],
     ['secret write t/one --generate a:32 --file x', '--file cannot be used with'],
