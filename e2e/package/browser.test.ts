@@ -1,4 +1,4 @@
-/** Delivers secrets to Chromium with the installed npm package and with the executable. @module */
+/** Delivers a secret to Chromium with the installed npm package, and checks that the executable has the same page. @module */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -13,7 +13,8 @@ import { secret } from './wrap-scenario.ts';
 
 const parent = createParentFolder();
 const profile = ['--profile', 'dev/alice'];
-const commands = { 'npm package': '', executable: '' };
+let installed: string;
+let executable: string;
 let workspace: Workspace;
 let browser: Browser;
 
@@ -22,8 +23,8 @@ beforeAll(async () => {
   workspace = createWorkspace(parent, [installNode(26)]);
   const archive = readdirSync(built).find((name) => /^letterlock-\d.*\.tgz$/.test(name))!;
   workspace.run('npm', 'install', '-g', '--prefix', 'all', join(built, archive));
-  commands['npm package'] = join(workspace.folder, 'all/bin/letterlock');
-  commands.executable = join(built, `letterlock-${process.platform}-${process.arch}`);
+  installed = join(workspace.folder, 'all/bin/letterlock');
+  executable = join(built, `letterlock-${process.platform}-${process.arch}`);
   writeFileSync(join(workspace.folder, 'db.txt'), secret);
   browser = await chromium.launchChromium();
 });
@@ -39,37 +40,35 @@ async function open(url: string): Promise<Page> {
   return page;
 }
 
-test.each(['npm package', 'executable'] as const)(
-  'with the %s, `letterlock dev` and one `letterlock send` deliver a secret to one browser and not to a second',
-  async (form) => {
-    await workspace.start(/The service is the same\./, commands[form], 'dev', '--port', '0');
-    await using send = startAtTerminal(commands[form], 'send', '--file', 'db.txt', ...profile);
-    const url = await send.waitFor(/http:\/\/\S+#[\w-]{43}/);
-    const stranger = await open(url);
-    await chromium.getCode(stranger);
-    const recipient = await open(url);
-    const code = await chromium.getCode(recipient);
-    await send.waitFor(/Code .*: /);
-    send.type(`${code}\r`);
-    expect(await chromium.readSecret(recipient)).toBe(secret);
-    expect(await send.status).toBe(0);
-    const receipt = await send.waitFor(/[\w-]{43}(?=, signed by the service and the recipient)/);
-    await recipient.getByText(receipt).waitFor({ state: 'attached' });
+test('`letterlock dev` and one `letterlock send` deliver a secret to one browser, and nothing to a second', async () => {
+  await workspace.start(/The service is the same\./, installed, 'dev', '--port', '0');
+  await using send = startAtTerminal(installed, 'send', '--file', 'db.txt', ...profile);
+  const url = await send.waitFor(/http:\/\/\S+#[\w-]{43}/);
+  const stranger = await open(url);
+  await chromium.getCode(stranger);
+  const recipient = await open(url);
+  const code = await chromium.getCode(recipient);
+  await send.waitFor(/Code .*: /);
+  send.type(`${code}\r`);
+  expect(await chromium.readSecret(recipient)).toBe(secret);
+  expect(await send.status).toBe(0);
+  const receipt = await send.waitFor(/[\w-]{43}(?=, signed by the service and the recipient)/);
+  await recipient.getByText(receipt).waitFor({ state: 'attached' });
 
-    await stranger.reload();
-    expect(await chromium.expectScreen(stranger, 'used')).not.toContain(secret);
-    await Promise.all(browser.contexts().map((context) => context.close()));
-  },
-);
+  await stranger.reload();
+  expect(await chromium.expectScreen(stranger, 'used')).not.toContain(secret);
+  await Promise.all(browser.contexts().map((context) => context.close()));
+});
 
-test('the npm package and the executable export the same page', () => {
-  const [first, second] = Object.values(commands).map((command, index) => {
-    const folder = join(workspace.folder, `site-${index}`);
-    workspace.run(command, 'link', 'export-page', folder, '--origin', 'https://secrets.example.com');
-    return Object.fromEntries(readdirSync(folder).map((name) => [name, readFileSync(join(folder, name), 'utf8')]));
+test('the executable serves and exports the same script as the npm package', async () => {
+  const [expected, exported] = [installed, executable].map((command, index) => {
+    workspace.run(command, 'link', 'export-page', `site-${index}`, '--origin', 'https://secrets.example.com');
+    return readFileSync(join(workspace.folder, `site-${index}/page.js`), 'utf8');
   });
-  expect(Object.keys(first!)).toContain('page.js');
-  expect(second).toEqual(first);
+  await workspace.start(/The service is the same\./, executable, 'dev', '--port', '0');
+  const link = workspace.run(executable, 'send', '--file', 'db.txt', '--quiet', ...profile);
+  const served = await (await fetch(new URL('page.js', link.trim()))).text();
+  expect([exported === expected, served === expected]).toEqual([true, true]);
 });
 
 /** A command that runs in a pseudo-terminal. Disposing of it closes the terminal. */

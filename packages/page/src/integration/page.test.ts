@@ -27,9 +27,10 @@ import { findFreePort, startStaticHost, startTlsProxy } from '../testing/web-ser
 const secret = 'correct horse battery staple';
 const guestRoute = '**/v1/guest';
 const edwards = createIdentity({ signingKind: 'Ed25519', openingKind: 'X25519' });
-/** Starting a profile takes more CPU time than most tests do, so a profile without special settings is used again. */
-const reusable = { idle: [] as Page[], busy: [] as Page[] };
-const disposable: Page[] = [];
+/** Starting a profile takes more CPU time than most tests do, so profiles without special options are used again. */
+const idleProfiles: Page[] = [];
+/** The steps that undo what the current test did to the browser. The last step runs first. */
+const cleanups: (() => Promise<unknown>)[] = [];
 let browser: Browser;
 let expectAccessible: AccessibilityCheck;
 let server: TestServer;
@@ -50,8 +51,7 @@ beforeAll(async () => {
   expectAccessible = await createAccessibilityCheck(browser, server.pageUrl!);
 });
 afterEach(async () => {
-  for (const page of reusable.busy.splice(0)) reusable.idle.push(await resetProfile(page, `${server.pageUrl}page.css`));
-  for (const page of disposable.splice(0)) await page.context().close();
+  for (const cleanUp of cleanups.splice(0).toReversed()) await cleanUp();
 });
 afterAll(() => Promise.all([browser.close(), server.close()]));
 
@@ -69,12 +69,20 @@ async function open(
   prepare?: (page: Page) => Promise<unknown>,
   options?: BrowserContextOptions,
 ): Promise<Page> {
-  const isPlain = prepare === undefined && options === undefined;
-  const page = (isPlain ? reusable.idle.pop() : undefined) ?? (await openProfile(browser, options));
-  (isPlain ? reusable.busy : disposable).push(page);
+  const page = (options === undefined ? idleProfiles.pop() : undefined) ?? (await openProfile(browser, options));
+  cleanups.push(async () => {
+    if (options === undefined) idleProfiles.push(await resetProfile(page, `${server.pageUrl}page.css`));
+    else await page.context().close();
+  });
   await prepare?.(page);
   await page.goto(url!);
   return page;
+}
+
+/** Runs a script before each later load of the page, until the test ends. */
+async function inject(page: Page, script: string): Promise<void> {
+  const added = await page.addInitScript(script);
+  cleanups.push(() => added.dispose());
 }
 
 async function confirm(page: Page, { id }: Link, owner = alice): Promise<void> {
@@ -211,7 +219,7 @@ describe('receiving a secret', () => {
 
   test('does not open the secret in a hidden tab', async () => {
     const link = await send();
-    const page = await open(link, (tab) => tab.clock.install());
+    const page = await open(link);
     const setHidden = (value: boolean): Promise<unknown> =>
       page.evaluate((each) => {
         Object.defineProperty(document, 'hidden', { value: each, configurable: true });
@@ -220,7 +228,7 @@ describe('receiving a secret', () => {
     const code = await getCode(page);
     await setHidden(true);
     await alice.confirmLink(link.id, { code });
-    await page.clock.runFor(10_000);
+    await wake(page);
     await expect(page.waitForSelector('[data-screen=secret]', { timeout: 1000 })).rejects.toThrow('Timeout');
     expect(await getState(link)).toBe('READY');
     await setHidden(false);
@@ -229,22 +237,33 @@ describe('receiving a secret', () => {
 
   test('shows the secret after a lost response, and after a reload while the service is unreachable', async () => {
     const link = await send();
-    const page = await open(link);
+    // A route would miss a request that the page sends while it unloads, so this script blocks the requests.
+    const block = `{
+      const send = fetch;
+      window.fetch = (url, init) => {
+        const claims = /"proof":"[\\w-]+\\.([\\w-]{16})/.exec(init.body ?? '')?.[1] ?? '';
+        const isBlocked = sessionStorage.block === 'all' || atob(claims).startsWith(sessionStorage.block);
+        return isBlocked ? Promise.reject(new TypeError('Blocked')) : send(url, init);
+      };
+    }`;
+    const page = await open(link, (tab) => inject(tab, block));
+    const setBlocked = (value: string): Promise<void> =>
+      page.evaluate((each) => sessionStorage.setItem('block', each), value);
+    await setBlocked('{"act":"ack"');
     let losesResponse = true;
     await intercept(page, 'open', (route) =>
       losesResponse ? route.fetch().then(() => route.abort()) : route.continue(),
     );
-    await intercept(page, 'ack', (route) => route.abort());
     await confirm(page, link);
     await page.getByText('Check your connection').waitFor();
     await expectAccessible(page, 'offline');
     losesResponse = false;
     await wake(page);
     await expectScreen(page, 'secret');
-    await page.route(guestRoute, (route) => route.abort());
+    await setBlocked('all');
     await page.reload();
     expect([await readSecret(page), await getState(link)]).toEqual([secret, 'CLAIMED']);
-    await page.unrouteAll({ behavior: 'ignoreErrors' });
+    await setBlocked('none');
     await wake(page);
     await page.getByText('The service has deleted its copy').waitFor();
     expect(await getState(link)).toBe('OPENED');
@@ -252,7 +271,7 @@ describe('receiving a secret', () => {
 
   test('deletes the stored copy after an hour, while the page is open or when it next loads', async () => {
     const [first, second] = [await send(), await send()];
-    const page = await open(first, (tab) => tab.clock.install());
+    const page = await open(first, (tab) => tab.clock.install(), { timezoneId: 'Asia/Tokyo' });
     await confirm(page, first);
     await expectScreen(page, 'secret');
     await page.goto(second.url!);
@@ -298,7 +317,7 @@ describe('receiving a secret', () => {
 
   test('selects the secret if the browser refuses to copy it', async () => {
     const link = await send();
-    const page = await open(link, (tab) => tab.addInitScript('delete Navigator.prototype.clipboard'));
+    const page = await open(link, (tab) => inject(tab, 'delete Navigator.prototype.clipboard'));
     await confirm(page, link);
     await click(page, 'Copy');
     await page.getByText('Copy the selected text yourself').waitFor();
@@ -307,7 +326,7 @@ describe('receiving a secret', () => {
 
   test('warns and still delivers the secret if the browser has no storage', async () => {
     const link = await send();
-    const page = await open(link, (tab) => tab.addInitScript('delete window.indexedDB'));
+    const page = await open(link, (tab) => inject(tab, 'delete window.indexedDB'));
     const code = await getCode(page);
     expect(await page.innerText('main')).toContain('Do not close or reload this tab');
     await expectAccessible(page, 'no-storage');
@@ -321,7 +340,7 @@ describe('receiving a secret', () => {
     const link = await send();
     const page = await open(link);
     const code = await getCode(page);
-    await page.addInitScript('IDBObjectStore.prototype.put = function () { this.transaction.abort(); }');
+    await inject(page, 'IDBObjectStore.prototype.put = function () { this.transaction.abort(); }');
     await page.goto('about:blank');
     await alice.confirmLink(link.id, { code });
     await page.goto(link.url!);
@@ -483,7 +502,7 @@ describe('a link that cannot be used', () => {
 
   test('is explained if the browser lacks WebCrypto, Ed25519, HTTPS or JavaScript', async () => {
     const link = await send(server.client(edwards));
-    const old = await open(link, (tab) => tab.addInitScript('delete Crypto.prototype.subtle'));
+    const old = await open(link, (tab) => inject(tab, 'delete Crypto.prototype.subtle'));
     await expectScreen(old, 'unsupported');
     await expectAccessible(old, 'unsupported');
     const withoutEd25519 = `{
@@ -493,7 +512,7 @@ describe('a link that cannot be used', () => {
         return importKey.apply(this, all);
       };
     }`;
-    await expectScreen(await open(link, (tab) => tab.addInitScript(withoutEd25519)), 'unsupported');
+    await expectScreen(await open(link, (tab) => inject(tab, withoutEd25519)), 'unsupported');
     await old.goto(link.url!.replace('localhost', 'plain.test'));
     await expectScreen(old, 'insecure');
     await expectAccessible(old, 'insecure');
