@@ -65,12 +65,13 @@ export class Fleet implements AsyncDisposable {
   #fingerprint = '';
   #client!: LetterlockClient;
   #agents = 0;
+  #disposed: Promise<void> | undefined;
 
   private constructor(options: FleetOptions) {
     this.#options = options;
     this.#resources.defer(() => rmSync(this.#folder, { recursive: true, force: true }));
     this.#resources.use(this.api);
-    const interrupt = (): void => void this.#resources.disposeAsync().finally(() => process.exit(1));
+    const interrupt = (): void => void this[Symbol.asyncDispose]().finally(() => process.exit(1));
     for (const signal of ['SIGINT', 'SIGTERM']) {
       process.once(signal, interrupt);
       this.#resources.defer(() => void process.off(signal, interrupt));
@@ -190,7 +191,8 @@ export class Fleet implements AsyncDisposable {
   }
 
   [Symbol.asyncDispose](): Promise<void> {
-    return this.#resources.disposeAsync();
+    // After a signal, the scenario fails and disposes the fleet again. It must not exit before the replicas have.
+    return (this.#disposed ??= this.#resources.disposeAsync());
   }
 
   async #start(): Promise<void> {
