@@ -16,7 +16,9 @@ test('a server that has served a watch stream releases its session when it is se
   // The bindings' keys are signed with the instance key, so this service holds that key.
   const unsealed = Promise.withResolvers<WeakRef<object>>();
   const fake = createFakeWorkloads({
-    unsealed: (services) => void (services && unsealed.resolve(new WeakRef(services.bindingKeys))),
+    unsealed: (services) => {
+      if (services !== undefined) unsealed.resolve(new WeakRef(services.bindingKeys));
+    },
   });
   fake.bindings.put(liveBinding());
   const grpc = resources.use(await createGrpcSettings());
