@@ -560,7 +560,7 @@ describe('loadConfig()', () => {
   test.each([
     { name: "2,048 agents with the chart's default memory limit", mebibytes: 512, flags: {}, expected: 2048 },
     { name: 'no fewer than 2,048 agents with less memory', mebibytes: 128, flags: {}, expected: 2048 },
-    { name: 'more agents with more memory', mebibytes: 1024, flags: {}, expected: 6144 },
+    { name: 'more agents with more memory', mebibytes: 1024, flags: {}, expected: 3072 },
     { name: 'at most 16,384 agents by default', mebibytes: 65_536, flags: {}, expected: 16_384 },
     { name: 'the configured number of agents', mebibytes: 1024, flags: { 'max-agents': '10' }, expected: 10 },
   ])('allows $name', ({ mebibytes, flags, expected }) => {

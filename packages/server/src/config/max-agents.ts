@@ -6,7 +6,8 @@
 
 /** The memory that is set aside for the server itself, its caches and its request buffers. */
 const reservedBytes = 256 * 1024 * 1024;
-const bytesPerAgent = 128 * 1024;
+/** The memory for an agent's connection, and for its share of the pods that every replica caches. */
+const bytesPerAgent = 256 * 1024;
 /** The fixed limit of earlier releases. An upgrade must not refuse agents that were served before. */
 const minDefault = 2048;
 /** One thread serves all agents, so beyond this number another replica helps more than additional memory. */
