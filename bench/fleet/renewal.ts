@@ -3,12 +3,15 @@
  * time it renews its certificate, so this scenario shortens the certificates' lifetime to two minutes.
  * @module
  */
+import { setTimeout as pause } from 'node:timers/promises';
 import { Fleet, sum, waitUntil } from './fleet.ts';
 import { killOne } from './outage.ts';
 import { countConnections, isSpread, settle, type Scenario, type ScenarioOptions } from './scenario.ts';
 
 const defaultAgents = 300;
 const lifetimeSeconds = 120;
+/** How long a replaced connection stays open, so that calls in progress can finish. */
+const graceMilliseconds = 30_000;
 
 async function run({ agents = defaultAgents, profile, claim }: ScenarioOptions): Promise<void> {
   const flags = { 'ca-leaf-ttl': `${lifetimeSeconds}s` };
@@ -27,15 +30,15 @@ async function run({ agents = defaultAgents, profile, claim }: ScenarioOptions):
   const seconds = (performance.now() - begin) / 1000;
   const cpuMilliseconds = (1000 * (fleet.readCpuSeconds() - cpuBefore)) / renewals;
   const requests = [...(await fleet.api.call('takeCounts'))].map(([kind, count]) => `${count} ${kind}`);
-  // A replaced connection stays open for half a minute, so that calls in progress can finish.
-  const isSettled = (): Promise<boolean> => Promise.resolve(sum(countConnections(fleet)) <= agents * 1.1);
-  await waitUntil('the replaced connections have closed', lifetimeSeconds, isSettled);
+  await pause(graceMilliseconds);
   const after = countConnections(fleet);
   console.log(`Connections when the killed replica was ready again: ${before.join(', ')}`);
   console.log(`Connections after ${renewals} renewals, which took ${seconds.toFixed(0)} s: ${after.join(', ')}`);
   console.log(`CPU ms per renewal, including the idle replicas: ${cpuMilliseconds.toFixed(1)}`);
   console.log(`API requests meanwhile: ${requests.join(', ')}`);
   claim('The connections spread over all replicas again', isSpread(after));
+  // Each agent renews about once a minute here, so about half of them always have a second connection.
+  claim('The replaced connections close', sum(after) <= agents * 1.75);
   claim('Every agent still has its files', (await fleet.countWrongFiles()) === 0);
 }
 
