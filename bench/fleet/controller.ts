@@ -39,9 +39,11 @@ async function measureIdle(
   seconds: number,
 ): Promise<{ readonly percent: number; readonly calls: number }> {
   const replica = fleet.replicas[0]!;
-  const before = await replica.readMetric(storeCalls);
+  const [before, begin] = [await replica.readMetric(storeCalls), performance.now()];
   const percent = await measureIdlePercent(fleet, seconds);
-  return { percent, calls: ((await replica.readMetric(storeCalls)) - before) / seconds };
+  // The calls include those of the pause before the measurement.
+  const calls = (await replica.readMetric(storeCalls)) - before;
+  return { percent, calls: calls / ((performance.now() - begin) / 1000) };
 }
 
 /** Writes to bindings in different namespaces, and returns the seconds until each status showed its write. */
