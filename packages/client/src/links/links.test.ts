@@ -150,6 +150,13 @@ describe('a request link', () => {
     expect((await alice.linkStatus(link.id)).state).toBe('WAITING');
   });
 
+  test('reports no success unless the service signs a receipt for the submission', async () => {
+    const link = await alice.createRequestLink();
+    const withoutReceipt = visit(link, ({ rcpt: _rcpt, ...response }) => response);
+    const submitting = withoutReceipt.submit(await createGuestKeys(), link.descriptor, secret);
+    await expect(submitting).rejects.toMatchObject({ reason: 'receipt_missing' });
+  });
+
   test('accepts the largest secret, and refuses a larger one before sending it', async () => {
     const link = await alice.createRequestLink();
     const submit = async (length: number): Promise<unknown> =>
