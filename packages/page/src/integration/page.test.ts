@@ -558,6 +558,15 @@ describe('hosting', () => {
   });
 });
 
+test('the accessibility check rejects a field without a label, and content that is wider than a phone', async () => {
+  const page = await open({ url: server.pageUrl });
+  await expectScreen(page, 'incomplete');
+  await page.evaluate("document.querySelector('main').append(document.createElement('input'))");
+  await expect(expectAccessible(page, 'test-unlabelled')).rejects.toThrow('label: <input');
+  await page.evaluate("document.querySelector('h1').style.width = '400px'");
+  await expect(expectAccessible(page, 'test-wide')).rejects.toThrow(/"overflow": [1-9]/);
+});
+
 const readVectors = (name: string): unknown =>
   JSON.parse(readFileSync(new URL(`../../../../vectors/ours/${name}.json`, import.meta.url), 'utf8'));
 const keys = readVectors('keys') as Readonly<Record<string, Readonly<Record<string, string>>>>;
