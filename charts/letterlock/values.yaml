@@ -463,7 +463,7 @@ resources:
     cpu: 50m
     memory: 128Mi
   limits:
-    memory: 512Mi
+    memory: 768Mi
 # Affinity of the server's pods. The chart's Jobs and test pod use only `nodeAffinity`, because anti-affinity could
 # leave them unschedulable
 affinity: {}
