@@ -1969,7 +1969,7 @@ spec:
             timeoutSeconds: 3
           resources:
             limits:
-              memory: 512Mi
+              memory: 768Mi
             requests:
               cpu: 50m
               memory: 128Mi
