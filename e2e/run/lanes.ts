@@ -77,6 +77,7 @@ export const lanes: readonly Lane[] = [
 /** The stories that do not fit into CI's 45 minutes. Only `make e2e` runs them; CI runs all others. */
 export const storiesOutsideCi: readonly string[] = [
   '01-boot',
+  '02-bindings',
   '04-external',
   '06-lifetimes',
   '07-outages',
