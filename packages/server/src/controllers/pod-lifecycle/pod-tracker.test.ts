@@ -1,7 +1,7 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { describe, expect, test } from '@jest/globals';
+import { afterEach, describe, expect, jest, test } from '@jest/globals';
 import type { CachedPod } from '@letterlock/core';
-import { agentContainerName } from '@letterlock/protocol';
+import { agentContainerName, ProblemError } from '@letterlock/protocol';
 import { createLog } from '../../process/log.ts';
 import type { UnsealedSources } from '../controller-ports.ts';
 import { PodTracker } from './pod-tracker.ts';
@@ -34,7 +34,7 @@ function createTracker(failure?: Error) {
 
 describe('PodTracker', () => {
   test('reports new pods 15 at a time, and continues after a report has failed', async () => {
-    const { tracker, reported, release } = createTracker(new Error('The store is unavailable'));
+    const { tracker, reported, release } = createTracker(new Error('The record is damaged'));
     for (const pod of pods) tracker.reportAddition(pod);
     await nextTurn();
     expect(reported).toHaveLength(15);
@@ -59,5 +59,35 @@ describe('PodTracker', () => {
     tracker.reportList(pods, 0);
     await release();
     expect(reported.filter((each) => each === 'changed 50')).toHaveLength(1);
+  });
+});
+
+describe('PodTracker while the store is unavailable', () => {
+  afterEach(() => void jest.useRealTimers());
+
+  test('repeats the latest report of each pod and of the list, until it succeeds', async () => {
+    jest.useFakeTimers();
+    const stored: string[] = [];
+    let isAvailable = false;
+    const store = async (text: string) => {
+      if (!isAvailable) throw new ProblemError('unavailable', { reason: 'store_unavailable' });
+      stored.push(text);
+    };
+    const sources = {
+      podChanged: ({ metadata }: CachedPod) => store(`changed ${metadata.uid}`),
+      podGone: (uid: string) => store(`gone ${uid}`),
+      podsListed: () => store('listed'),
+    } as unknown as UnsealedSources;
+    const tracker = new PodTracker({ unsealed: () => sources, log: createLog('silent') });
+    tracker.requestFullReport();
+    tracker.reportList(pods.slice(0, 99), 0);
+    tracker.reportChange(pods[99]!);
+    tracker.reportDeletion(pods[0]!);
+    await jest.advanceTimersByTimeAsync(12_000);
+
+    isAvailable = true;
+    await jest.advanceTimersByTimeAsync(60_000);
+
+    expect(stored.toSorted()).toEqual(['listed', 'gone 0', ...allChanged.slice(1)].toSorted());
   });
 });
