@@ -41,5 +41,9 @@ async function supportsKeys({ kind, sig, enc }: LinkDescriptor): Promise<boolean
 }
 
 // Browsers do not load a page again if only the fragment changes, as it does when a person pastes another link.
-window.addEventListener('hashchange', () => location.reload());
+window.addEventListener('hashchange', () => {
+  // Remove the previous link's form first. Otherwise the person could cancel the reload, and send to that link's owner.
+  showNotice('loading');
+  location.reload();
+});
 start().catch(showFailure);

@@ -36,7 +36,10 @@ export async function receiveSecret(link: GuestLink, first: GuestView): Promise<
   }
   if (view.you === 'chosen' && isLiveLink(view.state)) {
     const chosen = keys;
-    const fetched = await retry(() => visit.fetchEnvelope(chosen)).catch(ignoreStateChange);
+    const fetched = await retry(async () => {
+      await waitUntilVisible();
+      return visit.fetchEnvelope(chosen);
+    }).catch(ignoreStateChange);
     if (fetched !== undefined) {
       const deleteAt = Date.now() + copyMilliseconds;
       return showDelivery(link, keys, { descriptor: view.descriptor, envelope: fetched.envelope, deleteAt });
@@ -61,13 +64,13 @@ export async function showDelivery({ visit, storage }: GuestLink, keys: GuestKey
   // If only the keys are stored, a reload needs the service's copy. Without the keys, that copy is useless.
   const needsServiceCopy = !isStored && (await storage.read()) !== undefined;
   if (!needsServiceCopy) void acknowledge().then(screen.showReceipt);
-  const deleteCopy = (): void => void storage.remove().then(screen.showCopyDeleted);
+  const deleteCopy = (): void => void storage.remove().then((isRemoved) => isRemoved && screen.showCopyDeleted());
   const timer = isStored ? setTimeout(deleteCopy, delivery.deleteAt - Date.now()) : undefined;
   await screen.finished;
   clearTimeout(timer);
   secret.content.fill(0);
-  await storage.remove();
-  showNotice('deleted');
+  const isRemoved = await storage.remove();
+  showNotice(isRemoved || !isStored ? 'deleted' : 'undeleted');
   if (needsServiceCopy) await acknowledge();
 }
 
@@ -78,9 +81,13 @@ async function offerKeys({ visit }: GuestLink, keys: GuestKeys): Promise<GuestVi
 async function waitForConfirmation({ visit }: GuestLink, keys: GuestKeys): Promise<GuestView> {
   for (let polls = 0; ; polls += 1) {
     await pause(polls < quickPolls ? 2 : 10);
-    // A phone may discard a hidden tab, so a secret that was opened there could expire before anyone has seen it.
-    if (document.hidden) continue;
+    await waitUntilVisible();
     const view = await retry(() => visit.view(keys));
-    if (view.state !== 'WAITING' && !document.hidden) return view;
+    if (view.state !== 'WAITING') return view;
   }
+}
+
+/** Waits while the tab is hidden. A secret that was opened there could be deleted before anyone has seen it. */
+async function waitUntilVisible(): Promise<void> {
+  while (document.hidden) await pause(10);
 }

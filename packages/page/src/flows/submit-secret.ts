@@ -26,7 +26,7 @@ export async function submitSecret(link: GuestLink, first: GuestView): Promise<v
 async function send({ visit, storage }: GuestLink, secret: GuestSecret): Promise<GuestView> {
   // Each submission has its own keys. Otherwise a second tab would mistake the first tab's secret for its own.
   const keys = await createGuestKeys();
-  return retry(async () => {
+  const result = await retry(async () => {
     // If a response was lost, the secret may have arrived already.
     const view = await visit.view(keys);
     if (view.state !== 'WAITING') return view;
@@ -34,4 +34,7 @@ async function send({ visit, storage }: GuestLink, secret: GuestSecret): Promise
     await storage.write({ keys });
     return (await visit.submit(keys, view.descriptor, secret).catch(ignoreStateChange)) ?? visit.view(keys);
   });
+  // Another tab may have stored its own keys during the upload.
+  if (result.you === 'chosen') await storage.write({ keys });
+  return result;
 }

@@ -8,7 +8,7 @@ import { connectToPage, createGuestKeys, LinkVisit } from '@letterlock/client/gu
 import { startTestServer, type TestServer } from '@letterlock/client/testing';
 import { limits, parseLinkUrl, type Envelope, type VisitLinkResponse } from '@letterlock/protocol';
 import { buildHostedPage } from '@letterlock/server/page-files';
-import type { Browser, BrowserContextOptions, Page, Route } from 'playwright-core';
+import type { Browser, BrowserContextOptions, Dialog, Page, Route } from 'playwright-core';
 import { bundleForBrowsers } from '../../../../tools/page/build-page.ts';
 import { createAccessibilityCheck, type AccessibilityCheck } from '../testing/accessibility.ts';
 import {
@@ -122,7 +122,9 @@ function listStored(page: Page): Promise<readonly { readonly isExtractable: bool
     const records = await wait(database.transaction('links').objectStore('links').getAll());
     return records.map((record: { keys: Record<'signingKey' | 'openingKey', CryptoKey> }) => ({
       isExtractable: record.keys.signingKey.extractable || record.keys.openingKey.extractable,
-      text: JSON.stringify(record),
+      text: JSON.stringify(record, (_, value: unknown) =>
+        value instanceof ArrayBuffer || value instanceof Uint8Array ? new TextDecoder().decode(value) : value,
+      ),
     }));
   });
 }
@@ -233,6 +235,25 @@ describe('receiving a secret', () => {
     expect(await getState(link)).toBe('READY');
     await setHidden(false);
     expect(await readSecret(page)).toBe(secret);
+  });
+
+  test('does not open the secret if a confirmed link loads in a hidden tab', async () => {
+    const link = await send();
+    const page = await open(link);
+    const code = await getCode(page);
+    await page.goto('about:blank');
+    await alice.confirmLink(link.id, { code });
+    await inject(page, "Object.defineProperty(document, 'hidden', { value: true, configurable: true })");
+    await Promise.all([page.waitForResponse(guestRoute), page.goto(link.url!)]);
+    await expect(page.waitForSelector('[data-screen=secret]', { timeout: 1000 })).rejects.toThrow('Timeout');
+    expect(await getState(link)).toBe('READY');
+    await page.evaluate('delete document.hidden');
+    await wake(page);
+    expect(await readSecret(page)).toBe(secret);
+
+    await page.evaluate('void (IDBObjectStore.prototype.delete = function () { this.transaction.abort(); })');
+    await click(page, 'Delete from this browser');
+    expect(await expectScreen(page, 'undeleted')).toContain('site data');
   });
 
   test('shows the secret after a lost response, and after a reload while the service is unreachable', async () => {
@@ -432,6 +453,26 @@ describe('submitting a secret', () => {
     await page.reload();
     expect(await expectScreen(page, 'unopened')).toContain('was revoked');
     await expectAccessible(page, 'unopened');
+  });
+
+  test('discards the text when another link is pasted, keeps it from spell checkers, and never stores it', async () => {
+    const [first, second] = [await request(), await alice.createRequestLink({ label: 'The right one' })];
+    const page = await open(first);
+    const field = page.getByLabel('Paste the secret');
+    await field.click();
+    await page.keyboard.insertText(secret);
+    // Playwright would accept a prompt about unsaved text, but a person may cancel it.
+    const dismiss = (dialog: Dialog): void => void dialog.dismiss();
+    page.on('dialog', dismiss);
+    cleanups.push(async () => page.off('dialog', dismiss));
+    await page.evaluate((url) => void (location.href = url), second.url!);
+    await page.getByText('The right one').waitFor();
+    const privacy = [await field.getAttribute('spellcheck'), await field.getAttribute('autocomplete')];
+    expect([await field.inputValue(), ...privacy]).toEqual(['', 'false', 'off']);
+    await submit(page, secret);
+    await expectScreen(page, 'submitted');
+    expect([await getState(first), await getState(second)]).toEqual(['WAITING', 'READY']);
+    expect(await listStored(page)).toEqual([{ isExtractable: false, text: expect.not.stringContaining(secret) }]);
   });
 
   test("offers no form if the service replaces the requester's key", async () => {

@@ -66,6 +66,13 @@ const notices = {
     tone: 'good',
     text: ['Anything that you copied or downloaded is still on this device. You can close this tab.'],
   },
+  undeleted: {
+    title: 'This browser could not delete its copy',
+    tone: 'bad',
+    text: [
+      "An encrypted copy of the secret is still stored. Clear the site data for this page in the browser's settings.",
+    ],
+  },
   forged: {
     title: 'This link cannot be trusted',
     tone: 'bad',

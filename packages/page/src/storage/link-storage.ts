@@ -23,7 +23,8 @@ export interface LinkStorage {
   addKeys(keys: GuestKeys): Promise<GuestKeys | undefined>;
   /** Replaces the record, and returns whether the record is on disk. */
   write(link: StoredLink): Promise<boolean>;
-  remove(): Promise<void>;
+  /** Deletes the record, and returns whether that succeeded. */
+  remove(): Promise<boolean>;
 }
 
 const storeName = 'links';
@@ -62,9 +63,7 @@ export async function openLinkStorage(id: string): Promise<LinkStorage> {
       return isStored ? chosen : undefined;
     },
     write: (link) => run((store) => store.put(toRecord(link), id)),
-    async remove() {
-      await run((store) => store.delete(id));
-    },
+    remove: () => run((store) => store.delete(id)),
   };
 }
 
