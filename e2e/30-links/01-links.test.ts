@@ -23,7 +23,7 @@ const origin = 'https://secrets.example.com';
 const service = `http://letterlock-web.${serviceNamespace}.svc`;
 
 function fetchFromPod(world: World, namespace: string, url: string): Outcome {
-  return world.tryKubectl(`-n ${namespace} exec visitor -- wget -q -T 5 -O - ${url}`);
+  return world.tryKubectl(`-n ${namespace} exec visitor -- curl --silent --show-error --fail --max-time 5 ${url}`);
 }
 
 /** Runs a command as the invited member, through the last replica, and returns its standard output. */
@@ -91,7 +91,7 @@ export const steps: readonly Step[] = [
     seconds: 90,
     run(world) {
       world.kubectl(`-n ${outside} wait --for=condition=Ready pod/visitor`);
-      match(fetchFromPod(world, outside, service).stderr, /timed out|refused/);
+      match(fetchFromPod(world, outside, service).stderr, /timed out|Timeout|connect/);
     },
   }),
   {
