@@ -52,7 +52,7 @@ test('key derivation labels and domain strings are unique', () => {
   expect(new Set(Object.values(labels)).size).toBe(Object.keys(labels).length);
   const texts = Object.values(domains);
   expect(new Set(texts).size).toBe(texts.length);
-  for (const text of texts) expect(text).toMatch(/^letterlock\/v1\/[a-z]+\0$/);
+  for (const text of texts) expect(text).toMatch(/^letterlock\/v1\/[a-z-]+\0$/);
   expect(labelPrefix).toBe('letterlock/v1/');
 });
 
@@ -64,7 +64,8 @@ test('content of the maximum size fits into a request body', () => {
 describe('routes', () => {
   const names = Object.keys(routes) as RouteName[];
   test.each(names)('%s has a valid request path', (name) => {
-    const path = buildRoutePath(name, { id: 'iTM3E3-mXIFyJ2MKOjYShQ', ns: 'shop', name: 'orders-db' });
+    const id = 'iTM3E3-mXIFyJ2MKOjYShQ';
+    const path = buildRoutePath(name, { id, link: id, ns: 'shop', name: 'orders-db' });
     expect(isRequestPath(path)).toBe(true);
     expect(path).not.toMatch(/[{}]/);
   });
