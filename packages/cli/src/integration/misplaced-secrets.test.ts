@@ -113,12 +113,14 @@ function buildRunsWithSecret(
   const line = (words: readonly string[], more: readonly string[][]): Run => ({
     words: [...commandWords, ...words, ...more.flat()],
   });
+  // Any text that does not look like a key is a valid name, and names are printed.
+  const isValidName = detectSecretFormat(secret) === undefined;
+  const replaced = name === 'invite' && isValidName ? [] : named;
   return [
-    ...named.map((_, index) => line(values.toSpliced(index, 1, secret), retained)),
+    ...replaced.map((_, index) => line(values.toSpliced(index, 1, secret), retained)),
     ...all.flatMap(({ flags }) => {
       const option = flags.split(/[ ,]+/).find((word) => word.startsWith('--'))!;
-      // Any text that does not look like a key is a valid name, and names are printed.
-      if (['--name', '--pin'].includes(option) && detectSecretFormat(secret) === undefined) return [];
+      if (['--name', '--pin'].includes(option) && isValidName) return [];
       return line(values, [...retained.filter(([other]) => other !== option), [option, secret]]);
     }),
     line([...values, secret, secret], retained),

@@ -98,10 +98,12 @@ function parseGrants(flags: OptionValues<typeof options>): readonly { path: stri
 
 function parseJoinAddress(address: string): string {
   try {
-    return parseAddress(address).origin;
+    // Without the scheme, any word would pass as a host, and a misplaced password would be printed in the invitation.
+    if (address.includes('://')) return parseAddress(address).origin;
   } catch {
-    throw createUsageError('Cannot use --join-address: it is not a URL such as https://secrets.example.com:8443');
+    // The error below names the option.
   }
+  throw createUsageError('Cannot use --join-address: it is not a URL such as https://secrets.example.com:8443');
 }
 
 /** Warns if the name already belongs to an identity, or to an invitation that the admin may have meant to finish. */
