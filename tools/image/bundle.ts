@@ -50,8 +50,8 @@ export function bundle(root: string, program: ImageProgram, folder: string): voi
   ]);
   writeFileSync(join(folder, 'package.json'), `{ "type": "${program.type}" }\n`);
   if (program.compiled !== undefined) {
-    // A fixed seed makes the code cache reproducible. The Node that loads the cache still picks its own random seed.
-    const compile = ['--random-seed=1', join(import.meta.dirname, 'compile-script.ts')];
+    // A fixed seed and V8's predictable mode make the code cache reproducible. The Node that loads it needs neither.
+    const compile = ['--random-seed=1', '--predictable', join(import.meta.dirname, 'compile-script.ts')];
     runNode(root, [...readNodeFlags(root, program), ...compile, join(folder, `lib/${program.compiled}.js`)]);
   }
   if (program.hasPage) writeFileSync(join(folder, 'lib/page-files.json'), JSON.stringify(buildPage()));
