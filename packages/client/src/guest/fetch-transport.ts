@@ -2,6 +2,7 @@
 import {
   canonicalize,
   isPageUrl,
+  limits,
   pageSettings,
   pageSettingsFile,
   ProblemError,
@@ -15,6 +16,8 @@ import type { GuestTransport } from './link-visit.ts';
 
 /** The time allowed for one request. It is long enough to upload the largest secret on a slow mobile network. */
 const timeoutMilliseconds = 60_000;
+/** The largest response is an envelope, which fits into a request body, together with a descriptor and a receipt. */
+const maxResponseBytes = 2 * limits.bodyBytes;
 
 /**
  * Returns a transport to the service that a page belongs to. The transport finds the service in the file `service.json`
@@ -56,7 +59,7 @@ async function fetchDocument<T>(
     // With the page's policy `no-referrer`, some browsers would send `Origin: null`, which the service refuses.
     const rules = { credentials: 'omit', redirect: 'error', referrerPolicy: 'strict-origin' } as const;
     response = await fetch(url, { ...init, ...rules, signal: request.signal });
-    text = await response.text();
+    text = await readLimitedText(response);
   } catch (cause) {
     cancel?.throwIfAborted();
     throw new ProblemError('unavailable', { reason: 'network', detail: `Cannot reach ${new URL(url).origin}`, cause });
@@ -79,6 +82,20 @@ async function fetchDocument<T>(
   }
   const detail = `The response from ${url} (status ${response.status}) is not from Letterlock`;
   throw new ProblemError('unavailable', { reason: 'bad_answer', detail });
+}
+
+/** Returns a response's body, or an empty text if it is too large. Otherwise a link could exhaust the guest's memory. */
+async function readLimitedText({ body }: Response): Promise<string> {
+  if (body === null) return '';
+  const reader = body.getReader() as ReadableStreamDefaultReader<Uint8Array>;
+  const decoder = new TextDecoder();
+  let [text, bytes] = ['', 0];
+  for (let next = await reader.read(); !next.done; next = await reader.read()) {
+    bytes += next.value.length;
+    if (bytes > maxResponseBytes) return reader.cancel().then(() => '');
+    text += decoder.decode(next.value, { stream: true });
+  }
+  return text + decoder.decode();
 }
 
 function toRefusal(
