@@ -20,6 +20,7 @@ import {
   writeSync,
 } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
+import { detectSecretFormat } from '@letterlock/protocol';
 import { CommandError, createUsageError } from '../errors/exit-status.ts';
 import { isSafeToShowPath, formatSafePath } from '../errors/displayable-values.ts';
 import { quotePathForShell } from '../errors/shell-word.ts';
@@ -143,6 +144,15 @@ function writeAt(descriptor: number, bytes: Uint8Array): void {
   for (let offset = 0; offset < bytes.length;) {
     offset += writeSync(descriptor, bytes, offset, bytes.length - offset, offset);
   }
+}
+
+/**
+ * Refuses a key that was given in place of the name of a new folder. That name would be printed and stored on disk.
+ * @param input - The option or argument, as the error names it.
+ */
+export function checkNewFolderName(path: string, input: string): void {
+  const form = detectSecretFormat(path);
+  if (form !== undefined) throw createUsageError(`Cannot use ${input}: it is ${form}, not a path`, 'name a folder');
 }
 
 /**

@@ -57,6 +57,12 @@ describe('a secret in the wrong place', () => {
     },
     { kind: 'a JWK', secret: secrets[3]!.secret, command: 'key show --key', expectedText: 'as a JWK, not as the path' },
     {
+      kind: 'a folder',
+      secret: secrets[1]!.secret,
+      command: 'link export-page --origin https://secrets.example.com --',
+      expectedText: 'it is a PEM block, not a path',
+    },
+    {
       kind: 'a passphrase',
       secret: 'hunter2-Kq8!',
       command: 'wrap --to bob --path a --file',

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { isPageUrl } from '@letterlock/protocol';
 import { buildHostedPage } from '@letterlock/server/page-files';
 import { createUsageError } from '../../errors/exit-status.ts';
-import { checkTarget, toWriteError, writeFileAtomically } from '../../files/write-file.ts';
+import { checkNewFolderName, checkTarget, toWriteError, writeFileAtomically } from '../../files/write-file.ts';
 import { defineCommand } from '../../program/command.ts';
 
 export const linkExportPageCommand = defineCommand({
@@ -21,6 +21,7 @@ export const linkExportPageCommand = defineCommand({
     'letterlock link export-page site --origin https://secrets.example.com': 'write the page to the folder site',
   },
   async run(context, { arguments: [folder = ''], options }) {
+    checkNewFolderName(folder, 'the folder');
     const origin = parseOrigin(options.origin);
     const files = Object.entries(buildHostedPage(origin));
     try {

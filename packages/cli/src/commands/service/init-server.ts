@@ -8,7 +8,7 @@ import { existsSync, rmSync } from 'node:fs';
 import { createServer, isIPv6, type AddressInfo } from 'node:net';
 import { join, resolve } from 'node:path';
 import { createIdentity } from '@letterlock/client';
-import { detectSecretFormat, verbs } from '@letterlock/protocol';
+import { verbs } from '@letterlock/protocol';
 import { stringify } from 'yaml';
 import { chooseProfileName, findUnusedProfileName, saveProfile } from '../../config/save-profile.ts';
 import { resolveSettings } from '../../config/settings.ts';
@@ -16,7 +16,7 @@ import { createUsageError } from '../../errors/exit-status.ts';
 import { quoteForShell, quotePathForShell } from '../../errors/shell-word.ts';
 import { createAdminFiles, isAdminName } from '../../files/admin-files.ts';
 import { writeKeyFile } from '../../files/key-file.ts';
-import { checkTarget, createPrivateFolder, writeFileAtomically } from '../../files/write-file.ts';
+import { checkNewFolderName, checkTarget, createPrivateFolder, writeFileAtomically } from '../../files/write-file.ts';
 import { requireOption } from '../../identities/other-identities.ts';
 import { defineCommand } from '../../program/command.ts';
 import type { Context } from '../../program/context.ts';
@@ -65,13 +65,7 @@ export const initServerCommand = defineCommand({
       );
     const { origin, listen, hostname } = chooseAddress(options);
     const { folder = defaultFolder, trustDomain = hostname.startsWith('[') ? 'ipv6.invalid' : hostname } = options;
-    // The folder's name is printed and stored on disk, so it must not be a key that was pasted in the wrong place.
-    const form = detectSecretFormat(folder);
-    if (form !== undefined)
-      throw createUsageError(
-        `Cannot use --folder: it is ${form}, not a path`,
-        `name a folder, such as ${defaultFolder}`,
-      );
+    checkNewFolderName(folder, '--folder');
     const path = checkSecretPath(options.path ?? defaultPath);
     const configFile = join(folder, files.config);
     const storeFiles = ['', '-wal', '-shm', '-lock'].map((suffix) => files.store + suffix);
