@@ -308,6 +308,19 @@ describe('receiving a secret', () => {
     expect(await listStored(page)).toEqual([]);
   });
 
+  test('deletes a key without a secret at the first visit after 31 days', async () => {
+    const page = await open(await send(), (tab) => tab.clock.install(), { timezoneId: 'Asia/Tokyo' });
+    await getCode(page);
+    const countStoredAfter = async (days: number): Promise<number> => {
+      await page.goto('about:blank');
+      await page.clock.setSystemTime(Date.now() + days * 86_400_000);
+      await page.goto(`${server.pageUrl}#${'A'.repeat(43)}`);
+      await expectScreen(page, 'unknown');
+      return (await listStored(page)).length;
+    };
+    expect([await countStoredAfter(30.9), await countStoredAfter(31.1)]).toEqual([1, 0]);
+  });
+
   test('downloads the largest binary file unchanged, from an owner with an Ed25519 key', async () => {
     const owner = server.client(edwards);
     const content = randomBytes(limits.contentBytes - 100);
