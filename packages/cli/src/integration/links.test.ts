@@ -112,7 +112,7 @@ test('a requested file arrives once, with the warning that its sender is not aut
   expect((await visit(url).view()).state).toBe('OPENED');
 });
 
-test('a revoked link is listed as revoked, and its guest is told so', async () => {
+test('a revoked link appears as revoked to its owner and to its guest', async () => {
   const { id, url } = await alice.createSendLink({ content: 'hunter2', label: 'for \u001b[2Jcarol' });
   expect(await service.run('alice', `link revoke ${id}`)).toMatchObject({ status: 0 });
   const { stdout } = await service.run('alice', 'link list');

@@ -35,7 +35,7 @@ const escapes: Readonly<Record<string, string>> = { n: '\n', r: '\r', '"': '"' }
  */
 const disputedEscape = /^[\\$abftv0]$/;
 
-/** What a command advises for content that is not an env file. */
+/** The advice that a command gives for content that is not an env file. */
 export interface EnvFileAdvice {
   readonly forOneValue: string;
   readonly forBinary: string;

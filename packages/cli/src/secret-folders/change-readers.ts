@@ -6,7 +6,7 @@ import type { Context } from '../program/context.ts';
 import { warnOfDropped } from '../secrets/lost-readers.ts';
 import { describeUnreadable, describeUnverified } from './many-secrets.ts';
 
-/** What happened to one secret, or what would happen in a dry run. */
+/** The result for one secret, or the expected result in a dry run. */
 export type ReaderChange = {
   readonly path: string;
   readonly result: 'shared' | 'unshared' | 'unchanged' | 'skipped' | 'failed' | 'unverified';

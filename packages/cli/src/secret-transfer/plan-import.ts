@@ -6,7 +6,7 @@ import { CommandError } from '../errors/exit-status.ts';
 import { encodeKeyedSecret } from '../secrets/keyed-secret.ts';
 import { joinPath, type ImportSource, type SourceSecret } from './import-source.ts';
 
-/** What happened to one secret, or what would happen in a dry run. */
+/** The result for one secret, or the expected result in a dry run. */
 export type ImportRow = {
   /** The secret's path. For a name that Letterlock cannot hold, this is not a valid path. */
   readonly path: string;

@@ -20,14 +20,14 @@ export interface ImportOptions {
   readonly to: readonly Keyset[];
   /** Whether an overwritten secret keeps its readers, instead of getting those in `to`. */
   readonly keepsReaders: boolean;
-  /** What to do with a path that holds a different value. */
+  /** The action for a path that holds a different value. */
   readonly ifDifferent: 'conflict' | 'skipped' | 'overwritten';
   readonly isDryRun: boolean;
 }
 
 type Outcome = Omit<ImportRow, 'path'>;
 
-/** What a path holds, compared with the secret to import. */
+/** The current content of a path, compared with the secret to import. */
 interface Stored {
   /** `gone` if the latest version has expired or was destroyed, and `rolledBack` if this machine has seen a later one. */
   readonly is: 'absent' | 'gone' | 'same' | keyof typeof conflicts;

@@ -36,7 +36,7 @@ export type GuestTransport = (request: VisitLinkRequest) => Promise<VisitLinkRes
 export interface GuestView {
   /** The id under which the owner and the audit trail know the link. */
   readonly id: string;
-  /** What the owner stated about the link. The token proves that the service has not changed it. */
+  /** The owner's description of the link. The token proves that the service has not changed the description. */
   readonly descriptor: LinkDescriptor;
   /** The owner's identity id. */
   readonly ownerId: string;

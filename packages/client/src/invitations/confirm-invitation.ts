@@ -19,7 +19,7 @@ export interface ConfirmedInvitation {
   readonly member: Keyset;
   /**
    * The member's grants on the invitation's paths. A grant that existed before may differ from the promised one. A
-   * promised grant is missing if its time is over, or if the member had already joined and does not have it.
+   * promised grant is missing if it has expired, or if the member had already joined and does not have it.
    */
   readonly grants: readonly Grant[];
 }

@@ -128,7 +128,7 @@ describe('confirmInvitation', () => {
     expect(operate).not.toHaveBeenCalled();
   });
 
-  test('leaves out a promised grant whose time is over', async () => {
+  test('leaves out a promised grant that has expired', async () => {
     const { id, token } = await admin.createInvitation({ grants: [{ path: 'team-a', verbs: ['read'], until: 1 }] });
     const { code } = await server.client(createIdentity()).acceptInvitation(token);
     expect((await admin.confirmInvitation(id, { code })).grants).toEqual([]);

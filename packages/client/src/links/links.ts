@@ -31,7 +31,7 @@ import { deriveLinkNames, readLink, type Link, type LinkGuest } from './read-lin
 
 /** The options that every kind of link has. */
 export interface LinkOptions extends CallOptions {
-  /** What the link is for, in at most 256 bytes. The service and anyone who has the link can read it. */
+  /** The purpose of the link, in at most 256 bytes. The service and anyone who has the link can read it. */
   readonly label?: string | undefined;
   /** The time until the link expires, at most 30 days. Default: 86 400 (one day). */
   readonly expiresInSeconds?: number | undefined;

@@ -101,7 +101,7 @@ export function decideRevoke(record: LinkRecord, now: number): LinkChange | unde
   return { act: 'link.revoke', next: finish(record, record.st === 'CLAIMED' ? 'BURNED' : 'REVOKED', now) };
 }
 
-/** Expires a link whose time is over. */
+/** Marks a link as expired once its expiry time has passed. */
 export function decideExpiry(record: LinkRecord, now: number): LinkChange | undefined {
   if (!isLiveLink(record.st) || now < record.until) return undefined;
   return record.st === 'CLAIMED'

@@ -42,7 +42,7 @@ export type FileProblem = keyof typeof problems;
 export class StoreFileError extends Error {
   override readonly name = 'StoreFileError';
   readonly problem: FileProblem;
-  /** What the operator should do. */
+  /** The next step for the operator. */
   readonly next: string;
 
   constructor(path: string, problem: FileProblem, cause?: unknown) {
