@@ -36,10 +36,11 @@ export interface ListenersOptions extends Omit<ServerParts, 'boot'> {
 export interface Listeners {
   /**
    * Binds the listeners to their addresses.
-   * @returns The origin (`https://host:port`) at which clients reach the API, or the first if there are several.
+   * @returns The origin (`https://host:port`) at which clients reach the API, or the first if there are several, and
+   * the port that the API's listener has bound.
    * @throws A system error, such as EADDRINUSE, if a listener cannot bind its address.
    */
-  readonly listen: () => Promise<string>;
+  readonly listen: () => Promise<{ readonly origin: string; readonly directPort: number }>;
   /** Returns the number of agents that this replica serves. */
   readonly countAgents: () => number;
   /** Returns the URL of the page that opens links, or undefined if the web listener is off. */
@@ -127,9 +128,10 @@ export function createListeners(dependencies: ListenersOptions): Listeners {
     async listen() {
       // Bind the web listener first, so that the API never reports a page whose port is not known yet.
       await web?.listen();
-      publicOrigins = getOrigins(await direct.listen(config.listen.direct));
+      const directPort = await direct.listen(config.listen.direct);
+      publicOrigins = getOrigins(directPort);
       if (grpc !== undefined) await listen(grpc.server, config.listen.grpc!, { setting: 'listen.grpc', log });
-      return publicOrigins[0]!;
+      return { origin: publicOrigins[0]!, directPort };
     },
     countAgents: () => limit.count,
     pageUrl: services.pageUrl,

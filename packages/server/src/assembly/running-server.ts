@@ -50,6 +50,8 @@ export interface StartOptions {
 export interface RunningServer {
   /** The origin (`https://host:port`) at which clients reach the API. If there are several, this is the first. */
   readonly origin: string;
+  /** The port that the API listens on. It can differ from the port of a configured public origin. */
+  readonly directPort: number;
   readonly healthOrigin: string | undefined;
   /** The URL of the page that opens links, or undefined if the web listener is off. */
   readonly pageUrl: string | undefined;
@@ -70,7 +72,8 @@ export interface RunningServer {
   close(): Promise<void>;
 }
 
-export interface RunningServerOptions extends ServerParts, Pick<RunningServer, 'origin' | 'healthOrigin' | 'pageUrl'> {
+export interface RunningServerOptions
+  extends ServerParts, Pick<RunningServer, 'origin' | 'directPort' | 'healthOrigin' | 'pageUrl'> {
   readonly output: StandardOutput;
   readonly audit: RunningAudit;
   readonly certificateFiles: RunningTask;
@@ -102,6 +105,7 @@ export function createRunningServer(options: RunningServerOptions): RunningServe
   };
   const server: RunningServer = {
     origin,
+    directPort: options.directPort,
     healthOrigin,
     pageUrl,
     get fingerprint() {

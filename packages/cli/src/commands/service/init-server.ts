@@ -3,9 +3,8 @@
  * server in its own process, so no fingerprint has to be copied, and nobody else can reach the uninitialised service.
  * @module
  */
-import { once } from 'node:events';
 import { existsSync, rmSync } from 'node:fs';
-import { createServer, isIPv6, type AddressInfo } from 'node:net';
+import { isIPv6 } from 'node:net';
 import { join, resolve } from 'node:path';
 import { createIdentity } from '@letterlock/client';
 import { verbs } from '@letterlock/protocol';
@@ -176,12 +175,6 @@ function chooseKeyFolder({ folders }: Context, name: string): string {
   return folder;
 }
 
-async function findFreePort(): Promise<number> {
-  await using probe = createServer().listen(0, '127.0.0.1');
-  await once(probe, 'listening');
-  return (probe.address() as AddressInfo).port;
-}
-
 /** Runs `letterlock init` and `letterlock share check` against a temporary server, and returns the fingerprint. */
 async function initialise(
   context: Context,
@@ -189,14 +182,13 @@ async function initialise(
 ): Promise<string> {
   const { loadConfig } = await import('@letterlock/server/config');
   const { startServer } = await import('@letterlock/server/main');
-  const address = `127.0.0.1:${await findFreePort()}`;
-  const flags = { 'listen-direct': address, 'listen-health': 'none', 'log-level': 'silent' };
+  const flags = { 'listen-direct': '127.0.0.1:0', 'listen-health': 'none', 'log-level': 'silent' };
   const start = async () => startServer(loadConfig({ file: given.configFile, flags }), { signal: context.signal });
   const server = await start().catch((error: unknown) => {
     throw explainStartFailure(error);
   });
   try {
-    const options = { address: [given.origin], dial: [address], key: given.keyFile };
+    const options = { address: [given.origin], dial: [`127.0.0.1:${server.directPort}`], key: given.keyFile };
     const own: Context = {
       ...context,
       isKubectlPlugin: false,
