@@ -80,15 +80,16 @@ describe('runPolicyProbes()', () => {
   let isLeading: boolean;
   let isOpen: boolean;
   let probes: number;
+  let conclusive: string[];
   let running: RunningPolicyProbes;
 
   beforeEach(() => {
     jest.useFakeTimers();
-    [isLeading, isOpen, probes] = [true, false, 0];
+    [isLeading, isOpen, probes, conclusive] = [true, false, 0, names];
     running = runPolicyProbes(
       async () => {
         probes += 1;
-        return new Map([['token', isOpen]]);
+        return new Map(conclusive.map((name) => [name, name === 'token' && isOpen]));
       },
       () => isLeading,
       pino({ level: 'silent' }),
@@ -101,7 +102,7 @@ describe('runPolicyProbes()', () => {
 
   test('probes soon after startup, and then every ten minutes', async () => {
     await jest.advanceTimersByTimeAsync(5000);
-    expect([probes, ...running.outcomes()]).toEqual([1, ['token', false]]);
+    expect([probes, running.outcomes().get('token')]).toEqual([1, false]);
     await jest.advanceTimersByTimeAsync(9 * minute);
     expect(probes).toBe(1);
     await jest.advanceTimersByTimeAsync(minute + 5000);
@@ -111,10 +112,18 @@ describe('runPolicyProbes()', () => {
   test('probes every minute while a policy is not enforced', async () => {
     isOpen = true;
     await jest.advanceTimersByTimeAsync(5000);
-    expect([...running.outcomes()]).toEqual([['token', true]]);
+    expect(running.outcomes().get('token')).toBe(true);
     isOpen = false;
     await jest.advanceTimersByTimeAsync(minute + 5000);
-    expect([probes, ...running.outcomes()]).toEqual([2, ['token', false]]);
+    expect([probes, running.outcomes().get('token')]).toEqual([2, false]);
+  });
+
+  test('probes again after a minute if one probe was inconclusive', async () => {
+    conclusive = names.slice(1);
+    await jest.advanceTimersByTimeAsync(5000);
+    conclusive = names;
+    await jest.advanceTimersByTimeAsync(minute + 5000);
+    expect([probes, running.outcomes().size]).toEqual([2, names.length]);
   });
 
   test('probes only on the leader, and discards its results when it loses leadership', async () => {
@@ -123,7 +132,7 @@ describe('runPolicyProbes()', () => {
     expect(probes).toBe(0);
     isLeading = true;
     await jest.advanceTimersByTimeAsync(5000);
-    expect(running.outcomes().size).toBe(1);
+    expect(running.outcomes().size).toBe(names.length);
     isLeading = false;
     expect(running.outcomes().size).toBe(0);
     await jest.advanceTimersByTimeAsync(5000);

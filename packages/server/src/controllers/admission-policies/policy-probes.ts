@@ -23,6 +23,8 @@ export interface PolicyProbeOptions {
  */
 export type ProbeResults = ReadonlyMap<string, boolean>;
 
+const probedPolicies = ['token', 'boot-token', 'server-token', 'server-secrets'] as const;
+
 /** The HTTP status with which a ValidatingAdmissionPolicy rejects a request. */
 const rejectedStatus = 422;
 
@@ -56,7 +58,7 @@ export async function probePolicies(options: PolicyProbeOptions): Promise<ProbeR
 function buildProbeRequests(
   { namespace, trustDomain }: PolicyProbeOptions,
   serviceAccount: string,
-): Readonly<Record<string, ApiRequest>> {
+): Readonly<Record<(typeof probedPolicies)[number], ApiRequest>> {
   const account = { apiVersion: 'v1', resource: 'serviceaccounts', namespace, name: serviceAccount };
   const buildTokenRequest = (audience: string): ApiRequest => ({
     method: 'POST',
@@ -104,8 +106,8 @@ const leaderCheckMilliseconds = 3000;
  */
 const probeIntervalMilliseconds = 600_000;
 /**
- * The interval until the admission policies are tested again after a failed test. It is shorter than the normal
- * interval, so that an operator soon sees whether a fix worked.
+ * The interval until the admission policies are tested again after a failed or inconclusive test. It is shorter than
+ * the normal interval, so that an operator soon sees whether a fix worked.
  */
 const retryIntervalMilliseconds = 60_000;
 
@@ -130,7 +132,8 @@ export function runPolicyProbes(
       if (!isLeading() || performance.now() < dueMilliseconds) return;
       dueMilliseconds = performance.now() + retryIntervalMilliseconds;
       outcomes = await probeAll();
-      if (![...outcomes.values()].includes(true)) dueMilliseconds = performance.now() + probeIntervalMilliseconds;
+      const areAllEnforced = probedPolicies.every((policy) => outcomes.get(policy) === false);
+      if (areAllEnforced) dueMilliseconds = performance.now() + probeIntervalMilliseconds;
     },
     onError: (error) => log.warn({ error }, 'Could not test whether the admission policies are enforced'),
   });
