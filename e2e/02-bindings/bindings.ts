@@ -36,7 +36,7 @@ const valid = {
           name: 'release-bot',
           thumbprint: 'NzbLsXh8uDCcd-6MNwXF4W_7noWXFZAfHkxZsRGC9Xs',
           secrets: ['*'],
-          notAfter: '2027-01-01T00:00:00Z',
+          notAfter: '2037-01-01T00:00:00Z',
         },
       ],
     },
