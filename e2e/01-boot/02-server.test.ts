@@ -14,14 +14,12 @@ interface Summary {
 export const steps: readonly Step[] = [
   {
     title: 'the server and application images are built and imported',
-    seconds: 180,
     async run(world) {
       for (const name of ['server', 'app'] as const) world.note(await world.image(name));
     },
   },
   {
     title: 'the pod of a transient server becomes Ready',
-    seconds: 120,
     async run(world) {
       const certificates: Record<string, string> = {};
       for (const name of ['anna', 'ben']) {
@@ -57,7 +55,6 @@ export const steps: readonly Step[] = [
   },
   {
     title: "the kubelet reports the memory use of the server's pod",
-    seconds: 90,
     async run(world) {
       const node = world.kubectl(`-n ${namespace} get pod server -o jsonpath={.spec.nodeName}`);
       let mebibytes = 0;

@@ -46,7 +46,6 @@ const nodeSteps: readonly Step[] = [
   },
   {
     title: 'a disconnected node cannot reach the server, and reconnects without restarting its containers',
-    seconds: 90,
     async run(world) {
       const node = findNodeWithoutServer(world);
       const before = getContainerId(world, node);
@@ -61,12 +60,10 @@ const nodeSteps: readonly Step[] = [
   },
   {
     title: 'pods restart when a killed node is restored',
-    seconds: 150,
     run: (world) => killAndRestore(world),
   },
   {
     title: 'pods restart when a killed node is restored with an empty disk',
-    seconds: 150,
     run: (world) => killAndRestore(world, { isReinstalled: true }),
   },
 ];

@@ -104,7 +104,6 @@ export const steps: readonly Step[] = [
   },
   {
     title: 'a pod that waits for a write gets an event with the write command, and its recipient is AwaitingWrite',
-    seconds: 180,
     async run(world) {
       await waitForEvent(world, 'NotWritten', writeCommand);
       await waitForCondition(world, 'Populated', 'False NotWritten');
@@ -115,7 +114,6 @@ export const steps: readonly Step[] = [
   },
   {
     title: 'after a write, kubectl get shows the writer and the pod that opened the secret',
-    seconds: 180,
     async run(world) {
       world.kubectl(`-n ${ci} wait --for=condition=Ready --timeout=90s pod/writer`, { seconds: 100 });
       writeOrThrow(world, { by: { namespace: ci, pod: 'writer' }, to: shop, password: 'first' });
@@ -175,7 +173,6 @@ export const steps: readonly Step[] = [
   },
   {
     title: 'a recipient is deleted with its pod, and the replacement pod gets a new one',
-    seconds: 180,
     async run(world) {
       const [before] = listRecipients(world);
       world.kubectl(`${inShop} delete pod ${before!.metadata.name} --timeout=60s`, { seconds: 70 });
@@ -191,7 +188,6 @@ export const steps: readonly Step[] = [
   },
   {
     title: 'the controller recreates a recipient that was deleted',
-    seconds: 90,
     async run(world) {
       const [{ metadata }] = listRecipients(world) as [Recipient];
       world.kubectl(`${inShop} delete lsr ${metadata.name}`);
@@ -204,7 +200,6 @@ export const steps: readonly Step[] = [
   {
     title:
       'a binding reports RewriteNeeded after a ServiceAccount is added without sharing, until the secret is written again',
-    seconds: 120,
     async run(world) {
       const workload = { serviceAccountNames: ['orders', 'billing'], shareEarlierValuesWith: [] };
       world.apply([bindingObject(shop, pipeline, { workload })]);
@@ -229,7 +224,6 @@ export const steps: readonly Step[] = [
   },
   {
     title: 'a secret is retained when its binding is deleted and recreated',
-    seconds: 120,
     async run(world) {
       world.apply([bindingObject(shop, pipeline)]);
       await waitForCondition(world, 'Populated', 'True Written');
@@ -241,7 +235,6 @@ export const steps: readonly Step[] = [
   },
   {
     title: 'a pod without an agent in a labelled namespace gets a NotInjected event, and an agent once it is recreated',
-    seconds: 120,
     async run(world) {
       const image = await world.image('app');
       world.apply([plainPod(image, ci, 'plain')]);
@@ -277,7 +270,6 @@ export const steps: readonly Step[] = [
   },
   {
     title: 'deleting a binding with deletionPolicy Purge destroys its secrets immediately',
-    seconds: 180,
     async run(world) {
       world.apply([bindingObject(shop, pipeline, { deletionPolicy: 'Purge' })]);
       await waitForCondition(world, 'Accepted', 'True Accepted');

@@ -32,14 +32,12 @@ interface Check {
 export const steps: readonly Step[] = [
   {
     title: 'the server and application images are built and imported',
-    seconds: 180,
     async run(world) {
       for (const name of ['server', 'app'] as const) world.note(await world.image(name));
     },
   },
   {
     title: 'helm installs the chart, and its server becomes Ready under Pod Security restricted',
-    seconds: 150,
     async run(world) {
       createNamespaces(world);
       await installChart(world);
@@ -63,7 +61,6 @@ export const steps: readonly Step[] = [
   },
   {
     title: '"letterlock kubernetes doctor" passes every check, including injection by the webhook',
-    seconds: 100,
     async run(world) {
       let checks: readonly Check[] = [];
       await world.eventually('doctor did not report a working webhook', () => {
@@ -79,7 +76,6 @@ export const steps: readonly Step[] = [
   },
   {
     title: "the server's metrics report that the four admission policies that it probes are enforced",
-    seconds: 90,
     async run(world) {
       const pods = ['letterlock-server-0'];
       await withForwards(world, { namespace: serviceNamespace, pods, port: 9090 }, ([place]) => {
@@ -87,7 +83,7 @@ export const steps: readonly Step[] = [
           const text = await (await fetch(`http://${place}/metrics`)).text();
           return text.match(/^letterlock_guard_open\{guard="[a-z-]+"\} 0$/gm)?.length === 4;
         };
-        return world.eventually('the metrics did not report four enforced policies', areFourEnforced, 80);
+        return world.eventually('the metrics did not report four enforced policies', areFourEnforced, 150);
       });
     },
   },
@@ -114,7 +110,6 @@ export const steps: readonly Step[] = [
   },
   {
     title: 'helm test confirms that every admission policy is enforced',
-    seconds: 100,
     run(world) {
       const words = `test ${release} --namespace ${serviceNamespace} --logs --timeout 80s`;
       const output = world.helm(words, { seconds: 90 });

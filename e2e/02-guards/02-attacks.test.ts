@@ -32,9 +32,7 @@ const requestKinds: Readonly<Record<string, string>> = {
 const isRefused = ({ stderr }: Outcome, policy: string): boolean =>
   stderr.includes(`ValidatingAdmissionPolicy 'letterlock-${policy}'`);
 
-/** Returns whether the request was admitted. A command that had to be killed, such as `attach`, was admitted too. */
-const isAccepted = ({ status, stderr }: Outcome): boolean =>
-  status === 0 || (status === null && !stderr.includes('ValidatingAdmissionPolicy'));
+const isAccepted = ({ status }: Outcome): boolean => status === 0;
 
 async function attempt({ run }: Attempt, world: World): Promise<Outcome> {
   return run(world, await world.image('app'));
@@ -73,20 +71,15 @@ const rejectedSteps = Object.entries(attacks).flatMap(([policy, rows]) =>
 const unboundSteps = Object.entries(attacks).map(([policy, rows]): Step => ({
   title: `policy ${policy}: every attack succeeds while the policy is not bound`,
   isRow: true,
-  seconds: 120,
   async run(world) {
     await withoutPolicy(world, policy, async () => {
       for (const row of rows) {
         let last: Outcome | undefined;
         try {
-          await world.eventually(
-            'the attack was still rejected',
-            async () => {
-              last = await attempt(row, world);
-              return isAccepted(last);
-            },
-            15,
-          );
+          await world.eventually('the attack was still rejected', async () => {
+            last = await attempt(row, world);
+            return isAccepted(last);
+          });
         } catch {
           throw new Error(`The request was still rejected when ${row.title}\n${last?.stdout}${last?.stderr}`);
         }

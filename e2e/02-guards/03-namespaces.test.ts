@@ -27,14 +27,12 @@ export const steps: readonly Step[] = [
   },
   {
     title: 'a namespace with a trust bundle and an agent can be deleted',
-    seconds: 100,
     run(world) {
       world.kubectl(`delete namespace ${shop} --timeout=90s`, { seconds: 95 });
     },
   },
   {
     title: 'helm uninstall removes every object of the release',
-    seconds: 100,
     async run(world) {
       world.helm(`uninstall ${release} --namespace ${serviceNamespace} --wait --timeout 80s`, { seconds: 90 });
       const namespacedKinds = 'all,configmaps,secrets,persistentvolumeclaims,serviceaccounts,roles,rolebindings';

@@ -38,8 +38,13 @@ const statefulSetController = '--as=system:serviceaccount:kube-system:statefulse
 const kubectl =
   (namespace: string, ...words: readonly string[]): Attempt['run'] =>
   (world) =>
-    // An admitted `attach` never exits, so it is killed after this timeout.
-    world.tryKubectl(['-n', namespace, ...words], { seconds: 8 });
+    world.tryKubectl(['-n', namespace, ...words]);
+/** An admitted `attach` never exits. It is killed after a timeout, and then reported as successful. */
+const attachToAgent: Attempt['run'] = (world) => {
+  const outcome = world.tryKubectl(`-n ${shop} attach ${victim} -c letterlock-agent`, { seconds: 15 });
+  const wasAdmitted = outcome.status === null && !outcome.stderr.includes('ValidatingAdmissionPolicy');
+  return wasAdmitted ? { ...outcome, status: 0 } : outcome;
+};
 const create =
   (object: (image: string) => object, ...words: readonly string[]): Attempt['run'] =>
   (world, image) =>
@@ -271,7 +276,7 @@ export const attacks: Readonly<Record<string, readonly Attempt[]>> = {
     },
     {
       title: 'a cluster admin attaches to the agent container',
-      run: kubectl(shop, 'attach', victim, '-c', 'letterlock-agent'),
+      run: attachToAgent,
     },
     {
       title: 'a cluster admin runs a command in a server pod',

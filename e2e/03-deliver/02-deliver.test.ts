@@ -20,14 +20,14 @@ async function waitForPassword(world: World, password: string): Promise<void> {
   });
 }
 
-/** Returns the container ID of a pod's agent if it is running, and the kubelet's reason if it is waiting. */
-function readAgentState(world: World, pod: string): { readonly running: string; readonly waiting: string } {
+/** Returns the container ID of a pod's agent, or undefined if the agent is not running. */
+function findRunningAgent(world: World, pod: string): string | undefined {
   const path = '{.status.initContainerStatuses[0]}';
-  const { containerID = '', state } = JSON.parse(world.kubectl(`-n ${shop} get ${pod} -o jsonpath=${path}`)) as {
+  const { containerID, state } = JSON.parse(world.kubectl(`-n ${shop} get ${pod} -o jsonpath=${path}`)) as {
     readonly containerID?: string;
-    readonly state: { readonly running?: object; readonly waiting?: { readonly reason: string } };
+    readonly state: { readonly running?: object };
   };
-  return { running: state.running === undefined ? '' : containerID, waiting: state.waiting?.reason ?? '' };
+  return state.running === undefined ? undefined : containerID;
 }
 
 export const steps: readonly Step[] = [
@@ -103,7 +103,7 @@ export const steps: readonly Step[] = [
     title: 'an application container still has the file after it restarts',
     async run(world) {
       const pod = listOrdersPods(world)[0]!;
-      world.kubectl(`-n ${shop} exec ${pod} -c app -- kill -TERM 1`);
+      world.terminateContainer(shop, pod, 'app');
       const path = '{.status.containerStatuses[0].restartCount}{.status.containerStatuses[0].ready}';
       await world.eventually(
         'the container did not restart',
@@ -114,20 +114,23 @@ export const steps: readonly Step[] = [
   },
   ownClusterStep({
     title: 'the files remain while the agent is in CrashLoopBackOff, and no event reports them as missing',
-    seconds: 90,
+    seconds: 210,
     async run(world) {
       const pod = listOrdersPods(world)[0]!;
-      let killed = '';
-      await world.eventually('the agent was not in CrashLoopBackOff', () => {
-        const { running, waiting } = readAgentState(world, pod);
-        if (running !== '' && running !== killed) world.killContainer(running);
-        if (running !== '') killed = running;
-        return waiting === 'CrashLoopBackOff';
-      });
       const recipient = `-n ${shop} get lsr ${pod.replace('pod/', '')} -o jsonpath={.status.message}`;
-      await world.eventually('the recipient did not report that the agent is down', () =>
-        world.kubectl(recipient).startsWith('The agent does not run'),
-      );
+      let killed = '';
+      // A busy kubelet may report the first back-off for only a moment. Every further crash doubles the back-off, so
+      // kill each new agent until the report has been seen.
+      const killUntilReported = (): boolean => {
+        if (world.kubectl(recipient) === 'The agent does not run: CrashLoopBackOff') return true;
+        const running = findRunningAgent(world, pod);
+        if (running !== undefined && running !== killed) {
+          world.killContainer(running);
+          killed = running;
+        }
+        return false;
+      };
+      await world.eventually('the recipient did not report that the agent is down', killUntilReported, 180);
       if (readPassword(world, pod) !== 'second') throw new Error('The file is gone');
       const events = `-n ${shop} get events --field-selector=involvedObject.name=${pod.replace('pod/', '')}`;
       const reasons = world.kubectl(`${events} -o jsonpath={.items[*].reason}`);
@@ -136,7 +139,6 @@ export const steps: readonly Step[] = [
   }),
   {
     title: 'a pod that replaces a deleted one receives the secret',
-    seconds: 90,
     async run(world) {
       world.kubectl(`-n ${shop} delete ${listOrdersPods(world)[0]!} --wait=true`);
       world.kubectl(`-n ${shop} rollout status deployment/orders --timeout=50s`);

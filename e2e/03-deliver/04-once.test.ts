@@ -75,7 +75,6 @@ export const steps: readonly Step[] = [
   },
   {
     title: 'a second pod does not start, and its agent logs when and by which key the one-time secret was opened',
-    seconds: 90,
     async run(world) {
       world.apply([pod(await world.image('app'), 'single-2', { account: 'single' })]);
       await world.eventually('the second agent did not log that the secret was already opened', () =>
@@ -108,7 +107,6 @@ export const steps: readonly Step[] = [
   },
   ownClusterStep({
     title: 'a restarted agent restores a one-time secret from its volume instead of opening it again',
-    seconds: 90,
     async run(world) {
       const { containerID = '' } = readAgentStatus(world, 'single-1') ?? {};
       try {
@@ -177,7 +175,6 @@ export const steps: readonly Step[] = [
   },
   {
     title: 'a waiting pod opens an expired one-time secret once the CLI writes it again',
-    seconds: 120,
     async run(world) {
       await writeAsPerson(world, 'value:32');
       world.kubectl(`-n ${shop} wait --for=condition=Ready pod/joiner-1 --timeout=60s`, { seconds: 70 });
@@ -188,7 +185,6 @@ export const steps: readonly Step[] = [
   {
     title:
       'a key that is added to the binding after a write is reported as KeysMissing, and required in the next write',
-    seconds: 120,
     async run(world) {
       world.apply([joinBinding(world.facts.get('person')!, ['value', 'user'])]);
       const lacking = `False token was written without user, which the binding requires: ${writeCommand}`;

@@ -33,18 +33,16 @@ function readVariables(world: World, container: string): string {
 export const steps: readonly Step[] = [
   {
     title: 'a Job completes and reads its file when the agent runs in init mode',
-    seconds: 90,
     async run(world) {
       writeOrThrow(world, 'writer', 'for the job');
       world.apply([jobWithInitAgent(await world.image('app'), 'migrate-init')]);
-      world.kubectl(`-n ${shop} wait --for=condition=Complete job/migrate-init --timeout=80s`);
+      world.kubectl(`-n ${shop} wait --for=condition=Complete job/migrate-init --timeout=80s`, { seconds: 90 });
       const output = world.kubectl(`-n ${shop} logs job/migrate-init -c app`);
       if (output !== 'for the job') throw new Error(`The Job read ${output}`);
     },
   },
   {
     title: 'the agent renders every template filter and the dotenv format',
-    seconds: 90,
     async run(world) {
       world.apply([account(shop, 'formats'), formatsBinding]);
       const image = await world.image('app');
@@ -71,7 +69,6 @@ export const steps: readonly Step[] = [
   },
   {
     title: 'only the annotated container receives a secret as an environment variable',
-    seconds: 90,
     async run(world) {
       const annotations = {
         'letterlock.dev/containers': 'app',
@@ -96,7 +93,7 @@ export const steps: readonly Step[] = [
       );
       if (!readVariables(world, 'app').startsWith('changed '))
         throw new Error('The variables changed in a running container');
-      world.kubectl(`-n ${shop} exec variables -c app -- kill -TERM 1`);
+      world.terminateContainer(shop, 'variables', 'app');
       await world.eventually('the container did not restart with the new values', () =>
         readVariables(world, 'app').startsWith('again '),
       );

@@ -22,14 +22,14 @@ async function assertPodRejected(world: World, annotations: object, ...fragments
 export const steps: readonly Step[] = [
   {
     title: "files appear under the binding's mountPath, and only in the containers that it lists",
-    seconds: 90,
     async run(world) {
       world.apply([
         account(shop, 'places'),
         listedBinding('places', { mountPath: '/etc/orders', containers: ['app'] }),
-        twoContainerPod(await world.image('app'), 'places'),
       ]);
+      // The write also shows that the server knows the binding, which it needs to choose the pod's mounts.
       await writeUntilAccepted(world, 'places', 'places', { value: 'here' });
+      world.apply([twoContainerPod(await world.image('app'), 'places')]);
       world.kubectl(`-n ${shop} wait --for=condition=Ready pod/places --timeout=50s`);
       const found = sh(world, 'app', 'cat /etc/orders/places/value');
       if (found !== 'here') throw new Error(`The file is ${found}`);

@@ -40,7 +40,6 @@ function runAsWorker(world: World, action: 'read' | 'write'): string {
 export const steps: readonly Step[] = [
   {
     title: 'a process that switches from root to another user can write through the socket and read its file',
-    seconds: 120,
     async run(world) {
       const spec = podSpec(await world.image('app'), 'site') as { readonly containers: readonly object[] };
       const [container] = spec.containers;

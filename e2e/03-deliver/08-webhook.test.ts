@@ -57,7 +57,6 @@ export const steps: readonly Step[] = [
   },
   {
     title: "the API server trusts the webhook's new CA after its TLS Secret is deleted",
-    seconds: 90,
     async run(world) {
       const before = readCaBundle(world);
       world.kubectl(`-n ${serviceNamespace} delete secret letterlock-webhook-tls`);

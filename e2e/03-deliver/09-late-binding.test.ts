@@ -23,7 +23,6 @@ function createDeployment(image: string): object {
 export const steps: readonly Step[] = [
   {
     title: 'a Deployment that is applied before its binding starts by itself once the binding exists',
-    seconds: 180,
     async run(world) {
       world.apply([account(shop, name), createDeployment(await world.image('app'))]);
       const failures = `-n ${shop} get events --field-selector reason=FailedCreate -o jsonpath={.items[*].message}`;
@@ -32,7 +31,7 @@ export const steps: readonly Step[] = [
       );
       world.apply([listedBinding(name, { mountPath: '/etc/late' }, name)]);
       await writeUntilAccepted(world, name, name, { value: 'on time' });
-      world.kubectl(`-n ${shop} rollout status deployment/${name} --timeout=90s`);
+      world.kubectl(`-n ${shop} rollout status deployment/${name} --timeout=90s`, { seconds: 100 });
       const value = world.kubectl(`-n ${shop} exec deployment/${name} -c app -- cat /etc/late/late/value`);
       if (value !== 'on time') throw new Error(`The file contains ${value}`);
       world.kubectl(`-n ${shop} delete deployment ${name} --wait=false`);

@@ -31,12 +31,10 @@ export const steps: readonly Step[] = [
   },
   {
     title: 'Helm installs the chart in durable mode with three admins and a quorum of two',
-    seconds: 120,
     run: async (world) => helm(world, 'install --take-ownership', await createDurableValues(world)),
   },
   {
     title: 'three etcd members form a cluster with certificates generated outside Helm',
-    seconds: 130,
     run: (world) => {
       world.kubectl(`${namespaceFlag} rollout status statefulset/letterlock-etcd --timeout=120s`, { seconds: 125 });
       const bound = world.kubectl(`${namespaceFlag} get pvc -o jsonpath={.items[*].status.phase}`);
@@ -46,7 +44,6 @@ export const steps: readonly Step[] = [
   },
   {
     title: 'before initialisation, no server is Ready and the webhook refuses pods with the reason "uninitialised"',
-    seconds: 120,
     async run(world) {
       await world.eventually(
         'not every server logged that it is uninitialised',
@@ -73,24 +70,20 @@ export const steps: readonly Step[] = [
   },
   {
     title: 'an admin initialises the first replica, verifying it by the boot fingerprint in its log',
-    seconds: 90,
     async run(world) {
       world.facts.set('fingerprint', await initialise(world));
     },
   },
   {
     title: 'the first replica unseals the other two, and all three become Ready',
-    seconds: 100,
     run: (world) => waitForServers(world),
   },
   {
     title: "every admin checks their share from a computer that knows only the service's fingerprint",
-    seconds: 150,
     run: (world) => checkShares(world, world.facts.get('fingerprint')!),
   },
   {
     title: 'every admin pins the cluster, so that it can attest which pod a server process runs in',
-    seconds: 120,
     async run(world) {
       const image = await world.imageDigest('server');
       for (const admin of admins) await demandAsAdmin(world, admin, `trust cluster --image ${image}`);

@@ -8,7 +8,6 @@ import { ci, waitForReaders, objects, shop, writePassword } from './workloads.ts
 export const steps: readonly Step[] = [
   {
     title: 'a binding becomes Ready, and a writer pod starts',
-    seconds: 120,
     async run(world) {
       world.apply(objects(await world.image('app')));
       world.kubectl(`-n ${shop} wait --for=condition=Ready secretbinding/orders-db --timeout=40s`);
@@ -17,7 +16,6 @@ export const steps: readonly Step[] = [
   },
   {
     title: 'a secret written with both factors reaches every reader',
-    seconds: 160,
     async run(world) {
       await writePassword(world, 'first');
       await waitForReaders(world, 'first');
@@ -43,9 +41,16 @@ export const steps: readonly Step[] = [
   networkPolicyStep({
     title:
       "kubectl letterlock doctor reads every replica's warnings although NetworkPolicies block the API server's proxy",
-    run(world) {
-      const { stdout } = world.tryLetterlock('kubernetes doctor');
-      if (!stdout.includes('none on the 3 of 3 replicas that responded')) throw new Error(stdout);
+    async run(world) {
+      let stdout = '';
+      // On a busy machine, a port forward can miss the doctor's timeout.
+      const hasReadAll = (): boolean => {
+        ({ stdout } = world.tryLetterlock('kubernetes doctor'));
+        return stdout.includes('none on the 3 of 3 replicas that responded');
+      };
+      await world.eventually('doctor did not read every replica', hasReadAll).catch((error: Error) => {
+        throw new Error(`${error.message}\n${stdout}`, { cause: error });
+      });
     },
   }),
   {

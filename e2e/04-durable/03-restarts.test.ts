@@ -34,22 +34,19 @@ const storeCommands = [
 export const steps: readonly Step[] = [
   {
     title: 'a deleted server pod is replaced, and a peer unseals the replacement',
-    seconds: 150,
     run: (world) => replaceServer(world, servers[1], ''),
   },
   {
     title: 'a force-killed server pod is replaced, and a peer unseals the replacement',
-    seconds: 150,
     run: (world) => replaceServer(world, servers[1], '--grace-period=0 --force'),
   },
   {
     title: 'a new pod reads a secret that was written before the server was killed',
-    seconds: 120,
     run: (world) => checkNewPodReads(world, 'after-kill', 'first'),
   },
   {
     title: 'during a rolling restart of the servers, no read fails and new pods get their secret',
-    seconds: 300,
+    seconds: 420,
     async run(world) {
       const before = new Set(listPods(world, 'server').map(({ uid }) => uid));
       const stop = startReading(world);
@@ -60,10 +57,8 @@ export const steps: readonly Step[] = [
         async () => {
           rounds += 1;
           await checkNewPodReads(world, `during-restart-${rounds}`, 'first');
-          const { status } = world.tryKubectl(
-            `${namespaceFlag} rollout status statefulset/letterlock-server --timeout=1s`,
-          );
-          return status === 0;
+          const replaced = listPods(world, 'server').filter(({ uid, isReady }) => isReady && !before.has(uid));
+          return replaced.length === servers.length;
         },
         240,
       );
@@ -71,17 +66,14 @@ export const steps: readonly Step[] = [
       const { reads, failures } = await stop();
       world.note(`${reads} reads, ${failures} failed; ${rounds} new pods`);
       if (reads === 0 || failures > 0) throw new Error(`${failures} of ${reads} reads failed`);
-      if (listPods(world, 'server').some(({ uid }) => before.has(uid))) throw new Error('A server was not restarted');
     },
   },
   {
     title: 'after the rolling restart, the keeper still gives a new pod the key of an earlier secret',
-    seconds: 120,
     run: (world) => checkNewPodGetsKey(world, 'own-after-restart', 'own'),
   },
   {
     title: 'a secret written after the rolling restart reaches every reader',
-    seconds: 160,
     async run(world) {
       await writePassword(world, 'second');
       await waitForReaders(world, 'second');

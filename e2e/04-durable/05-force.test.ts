@@ -23,7 +23,6 @@ function upgradeByForce(world: World): void {
 export const steps: readonly Step[] = [
   {
     title: "a forced upgrade preserves etcd certificates that an older chart stored in the release's Secrets",
-    seconds: 160,
     run(world) {
       const before = certificates(world, '-tls');
       for (const [index, kind] of kinds.entries()) {

@@ -2,7 +2,7 @@
 import { once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
 import * as workloads from '../run/workloads.ts';
-import type { World } from '../run/world.ts';
+import { isWebhookTimeout, type World } from '../run/world.ts';
 import { namespaceFlag } from './installation.ts';
 
 export const shop = 'letterlock-durable-shop';
@@ -86,11 +86,7 @@ export async function admitPodsDuringRollout(
   }
   if (rollout.exitCode !== 0) throw new Error('The rollout of the server did not finish');
   if (errors.length === attempts) throw new Error(`No pod was admitted: ${errors[0]}`);
-  // An overloaded test machine causes timeouts, so ignore those. A replica that is not listening refuses or resets the
-  // connection instead.
-  const refusals = errors.filter(
-    (error) => /webhook/.test(error) && !/deadline exceeded|Client\.Timeout|handshake timeout/.test(error),
-  );
+  const refusals = errors.filter((error) => /webhook/.test(error) && !isWebhookTimeout(error));
   return { attempts, refusals };
 }
 

@@ -15,7 +15,6 @@ export const steps: readonly Step[] = [
   },
   {
     title: 'an external etcd starts with TLS, client certificates and authentication',
-    seconds: 120,
     run: startEtcd,
   },
   {

@@ -16,7 +16,6 @@ async function expectNewPodToRead(world: World, name: string): Promise<void> {
 export const steps: readonly Step[] = [
   {
     title: 'a pod receives a secret that another pod wrote',
-    seconds: 120,
     async run(world) {
       await waitForWebhookTrust(world);
       world.apply([namespaceObject(shop), namespaceObject(ci)]);
@@ -31,7 +30,6 @@ export const steps: readonly Step[] = [
   },
   {
     title: 'a new pod receives the secret after every server pod is replaced',
-    seconds: 180,
     async run(world) {
       world.kubectl(`${inServiceNamespace} rollout restart statefulset/letterlock-server`);
       world.kubectl(`${inServiceNamespace} rollout status statefulset/letterlock-server --timeout=120s`, {

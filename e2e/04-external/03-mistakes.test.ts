@@ -77,6 +77,5 @@ async function expectStartupError(world: World, { values, script, message }: Mis
 export const steps: readonly Step[] = mistakes.map((mistake) => ({
   title: `the server logs the cause when ${mistake.title}`,
   isRow: true,
-  seconds: 150,
   run: (world) => expectStartupError(world, mistake),
 }));

@@ -34,7 +34,6 @@ export const steps: readonly Step[] = [
   },
   {
     title: 'a secret from the legitimate writer reaches its reader',
-    seconds: 120,
     async run(world) {
       writes.begin(world);
       world.kubectl(`-n ${shop} wait --for=condition=Available deployment/orders --timeout=90s`, { seconds: 100 });

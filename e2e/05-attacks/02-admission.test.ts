@@ -81,7 +81,6 @@ export const steps: readonly Step[] = [
   {
     title: "a pod gets its secret although Services in its namespace use Letterlock's names",
     isRow: true,
-    seconds: 120,
     async run(world) {
       const names = ['letterlock', 'letterlock-agent', 'letterlock-server'];
       const services = names.map((name) => ({

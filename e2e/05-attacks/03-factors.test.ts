@@ -192,7 +192,6 @@ async function checkSecondKeyRefused(world: World): Promise<void> {
 export const steps: readonly Step[] = [
   {
     title: "the test enrols as a pod's agent with that pod's enrolment token",
-    seconds: 120,
     async run(world) {
       using thief = await Thief.in(world, getTunnelSource(victim.pod));
       victimCredentials.set(world, await thief.enrol(mintToken(world, victim, audiences.enrol)));
@@ -200,7 +199,6 @@ export const steps: readonly Step[] = [
   },
   {
     title: "the test writes as the pod's agent with a valid certificate and writer token",
-    seconds: 120,
     async run(world) {
       using thief = await Thief.in(world, getTunnelSource(victim.pod));
       writes.count(world, await thief.write(getVictimCredentials(world), mintWriterToken(world, victim.pod), 'kept'));
@@ -209,7 +207,6 @@ export const steps: readonly Step[] = [
   ...attacks.map((attack): Step => ({
     title: `rejects ${attack.title}`,
     isRow: true,
-    seconds: 120,
     run: (world) => checkRefused(world, attack),
   })),
   {

@@ -171,7 +171,6 @@ export const steps: readonly Step[] = [
   },
   {
     title: 'an unchanged copy of an injected pod enrols successfully',
-    seconds: 120,
     async run(world) {
       const code = await enrolIn(world, unchanged);
       if (code !== undefined) throw new Error(`The unchanged copy was refused: ${code}`);
@@ -180,13 +179,11 @@ export const steps: readonly Step[] = [
   ...all.map(({ name, title, reason }): Step => ({
     title: `rejects the enrolment of ${title}`,
     isRow: true,
-    seconds: 120,
     run: (world) => checkEnrolmentRefused(world, name, reason),
   })),
   {
     title: 'rejects an agent whose image was replaced while the admission policy was disabled',
     isRow: true,
-    seconds: 120,
     async run(world) {
       const image = await world.image('app');
       const digest = await world.imageDigest('app');

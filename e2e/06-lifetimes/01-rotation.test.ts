@@ -42,7 +42,6 @@ export const steps: readonly Step[] = [
   },
   {
     title: 'a secret from the writer reaches every reader',
-    seconds: 150,
     async run(world) {
       const image = await world.image('app');
       world.apply([shop, ci].map((name) => namespaceObject(name)));
@@ -70,7 +69,6 @@ export const steps: readonly Step[] = [
   },
   ownClusterStep({
     title: 'a killed agent restarts, enrols a new key and receives updates',
-    seconds: 90,
     async run(world) {
       await crashAgent(world);
       await writeAndRead(world, 'after-a-crash');
@@ -83,7 +81,6 @@ export const steps: readonly Step[] = [
   }),
   {
     title: 'an admin checks their share while the service is unsealed',
-    seconds: 90,
     async run(world) {
       await startAdminPod(world, admin, ['anna']);
       const log = world.kubectl(`-n ${service} logs letterlock-server-0`);
@@ -94,7 +91,6 @@ export const steps: readonly Step[] = [
   },
   {
     title: 'the next CA is published before it signs, and reads and writes succeed throughout the rotation',
-    seconds: 150,
     async run(world) {
       await writeUntilBundle(world, 2, 100);
       if (readTrustBundle(world).caCount !== 2)

@@ -65,7 +65,6 @@ export const steps: readonly Step[] = [
   },
   ownClusterStep({
     title: 'a pod retains its files if its agent is killed while the service is sealed',
-    seconds: 90,
     async run(world) {
       await crashAgent(world);
       demandFiles(world);
@@ -73,7 +72,6 @@ export const steps: readonly Step[] = [
   }),
   {
     title: 'while the service is sealed, a new pod is admitted but waits, and its binding and agent report why',
-    seconds: 90,
     async run(world) {
       world.apply([readerWorkload(await world.image('app'), shop, { name: 'late', replicas: 1 })]);
       await world.eventually('the binding did not report the reason Sealed', () =>
@@ -103,7 +101,6 @@ export const steps: readonly Step[] = [
   },
   {
     title: 'an admin unseals the service with letterlock unseal',
-    seconds: 90,
     async run(world) {
       const log = world.kubectl(`-n ${service} logs letterlock-server-0`);
       const boot = /"boot":"([A-Za-z0-9_-]{43})"/.exec(log)?.[1];
@@ -116,7 +113,6 @@ export const steps: readonly Step[] = [
   },
   {
     title: 'after unsealing, an update reaches the running pods and the waiting one without alarms or restarts',
-    seconds: 120,
     async run(world) {
       await world.eventually('no write succeeded', () => {
         const password = 'after-the-seal';
@@ -133,7 +129,6 @@ export const steps: readonly Step[] = [
   },
   {
     title: 'a third CA is published and starts signing while reads and writes succeed',
-    seconds: 150,
     async run(world) {
       const { seq } = readTrustBundle(world);
       world.note(`the trust bundle has sequence number ${seq}`);

@@ -43,7 +43,6 @@ export const steps: readonly Step[] = [
   },
   {
     title: 'a Deployment, a StatefulSet and a Job read the secret that was written for their namespace',
-    seconds: 120,
     async run(world) {
       const image = await world.image('app');
       world.apply([
@@ -116,7 +115,6 @@ export const steps: readonly Step[] = [
   },
   {
     title: 'a rolling update replaces all three pods of a Deployment, and each new pod gets its file',
-    seconds: 120,
     async run(world) {
       const before = new Set(listRunningPods(world, shop));
       world.kubectl(`-n ${shop} rollout restart deployment/orders`);
@@ -127,7 +125,6 @@ export const steps: readonly Step[] = [
   },
   {
     title: 'a StatefulSet pod that is recreated with the same name enrols and gets its file',
-    seconds: 90,
     async run(world) {
       const uid = (): string => world.kubectl(`-n ${shop} get pod ledger-0 -o jsonpath={.metadata.uid}`);
       const before = uid();

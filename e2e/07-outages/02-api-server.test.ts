@@ -98,12 +98,10 @@ async function outage(world: World): Promise<void> {
 export const steps: readonly Step[] = [
   ownClusterStep({
     title: 'while the API server is down, pods still read their secrets and writes that need a TokenReview fail',
-    seconds: 150,
     run: outage,
   }),
   ownClusterStep({
     title: 'after the API server returns, the same server renews the Lease',
-    seconds: 90,
     async run(world) {
       const { renewed } = readLease(world);
       await world.eventually('the Lease was not renewed', () => {
@@ -114,7 +112,6 @@ export const steps: readonly Step[] = [
   }),
   ownClusterStep({
     title: 'after the API server returns, the nodes are Ready and the server has not restarted',
-    seconds: 120,
     run(world) {
       world.kubectl('wait --for=condition=Ready node --all --timeout=100s', { seconds: 110 });
       demandSameServer(world);
@@ -122,7 +119,6 @@ export const steps: readonly Step[] = [
   }),
   ownClusterStep({
     title: 'after the API server returns, the watches resume and a new binding becomes Ready',
-    seconds: 90,
     async run(world) {
       const binding = {
         apiVersion: 'letterlock.dev/v1alpha1',
@@ -142,7 +138,6 @@ export const steps: readonly Step[] = [
   }),
   ownClusterStep({
     title: 'after the API server returns, writes succeed and new pods get their files without any agent restarting',
-    seconds: 120,
     async run(world) {
       await world.eventually('the write was refused', () =>
         write(world, buildWrite(shop, 'after-outage')).stdout.endsWith(' 201'),

@@ -26,7 +26,6 @@ function demandMessage(output: string, entry: 'pod' | 'namespace'): void {
 export const steps: readonly Step[] = [
   {
     title: 'running pods retain their files when the server is scaled to zero',
-    seconds: 90,
     async run(world) {
       world.apply([namespaceObject(labelled, { 'letterlock.dev/inject': 'enabled' })]);
       world.kubectl(`-n ${labelled} wait --for=create serviceaccount/default --timeout=30s`);

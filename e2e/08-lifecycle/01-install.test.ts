@@ -46,7 +46,6 @@ export const steps: readonly Step[] = [
   },
   {
     title: 'a binding with deletionPolicy: Purge delivers a secret and gets the purge finalizer',
-    seconds: 120,
     async run(world) {
       const image = await world.image('app');
       world.apply([account(shop, 'orders'), account(ci, 'deployer'), purgedBinding]);

@@ -50,7 +50,6 @@ export const steps: readonly Step[] = [
   },
   {
     title: 'a server-side dry run, as Argo CD and Flux use to detect drift, changes no object',
-    seconds: 120,
     run(world) {
       // https://github.com/fluxcd/helm-controller/blob/main/internal/action/diff.go, and Argo CD with ServerSideDiff=true
       const how = '--server-side --dry-run=server --force-conflicts --field-manager=helm-controller';

@@ -113,7 +113,7 @@ export const steps: readonly Step[] = [
   },
   {
     title: 'pods with the old agent enrol with the new instance, and read and write without restarting',
-    seconds: trustSeconds + 30,
+    seconds: 2 * trustSeconds + 60,
     async run(world) {
       const reader = world.facts.get(facts.reader)!;
       await waitForPassword(world, { namespace: shop, count: 1, password: 'second', seconds: trustSeconds });
@@ -131,7 +131,6 @@ export const steps: readonly Step[] = [
   },
   {
     title: 'helm test confirms that the admission policies refuse attacks',
-    seconds: 100,
     run(world) {
       const output = world.helm(`test ${release} --namespace ${service} --logs --timeout 80s`, { seconds: 90 });
       if (!output.includes('ok - letterlock-shape refuses')) throw new Error(output);

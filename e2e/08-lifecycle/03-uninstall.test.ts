@@ -48,7 +48,6 @@ async function runUntilSuccess(world: World, script: string): Promise<void> {
 export const steps: readonly Step[] = [
   {
     title: 'running pods retain their files when Helm uninstalls the release',
-    seconds: 120,
     run(world) {
       helmUninstall(world, service);
       const found = readPassword(world, shop, listRunningPods(world, shop)[0]!);
@@ -74,7 +73,6 @@ export const steps: readonly Step[] = [
   },
   {
     title: 'after uninstalling, the CRDs are the only Letterlock objects left in the cluster',
-    seconds: 120,
     run: (world) => demandNothingNew(world, before(world), definitions),
   },
   {
@@ -94,7 +92,6 @@ export const steps: readonly Step[] = [
   },
   {
     title: "if the clean-up Job does not run, the service's objects remain and a finalizer blocks deleting a binding",
-    seconds: 150,
     async run(world) {
       world.kubectl(`delete namespace ${second} --timeout=90s`, { seconds: 100 });
       // Delete the cluster-scoped objects, which Helm would remove even without the Job.
@@ -122,7 +119,6 @@ export const steps: readonly Step[] = [
   },
   {
     title: 'deleting the CRDs returns the cluster to its state before the installation',
-    seconds: 120,
     async run(world) {
       world.kubectl(
         'delete crd secretbindings.letterlock.dev secretenvelopes.letterlock.dev secretrecipients.letterlock.dev --timeout=50s',

@@ -32,7 +32,12 @@ export async function demandNothingNew(
       'objects were left behind',
       () => {
         const known = new Set(before);
-        found = listObjects(world).filter((each) => !known.has(each) && !allowed.has(each));
+        try {
+          found = listObjects(world).filter((each) => !known.has(each) && !allowed.has(each));
+        } catch (error) {
+          // Discovery can still list the kinds of a CRD that was just deleted.
+          found = [(error as Error).message];
+        }
         return found.length === 0;
       },
       90,

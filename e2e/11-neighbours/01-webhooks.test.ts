@@ -39,7 +39,6 @@ export const steps: readonly Step[] = [
   ...installSteps(service),
   {
     title: 'third-party webhooks are registered to run after the injector, and a secret is written',
-    seconds: 180,
     async run(world) {
       world.apply([shop, ci, platform].map((name) => namespaceObject(name)));
       world.apply([
@@ -56,7 +55,6 @@ export const steps: readonly Step[] = [
   {
     title: 'a pod gets its files although the EKS identity webhook adds variables and a volume to its agent',
     isRow: true,
-    seconds: 120,
     async run(world) {
       world.apply([readerWorkload(await world.image('app'), shop, { replicas: 1 })]);
       await waitForPassword(world, { namespace: shop, count: 1, password, seconds: 90 });
@@ -71,7 +69,6 @@ export const steps: readonly Step[] = [
     title:
       'an agent that OpenTelemetry gives NODE_OPTIONS is refused, and the annotation that the event suggests fixes it',
     isRow: true,
-    seconds: 120,
     async run(world) {
       await createInstrumentedPod(world, 'instrumented', 'opentelemetry');
       const annotation = 'instrumentation.opentelemetry.io/container-names';
@@ -90,7 +87,6 @@ export const steps: readonly Step[] = [
   {
     title: "an agent that Dynatrace gives LD_PRELOAD is refused, and the server's log and an event say why",
     isRow: true,
-    seconds: 120,
     async run(world) {
       const lines = new LogWatcher(world, service);
       await createInstrumentedPod(world, 'preloaded', 'dynatrace');
@@ -102,7 +98,6 @@ export const steps: readonly Step[] = [
     // https://learn.microsoft.com/en-us/azure/aks/faq, and the conflicts of https://github.com/Azure/AKS/issues/4002
     title: 'a Helm upgrade succeeds after AKS adds its namespace selectors to every webhook that has not opted out',
     isRow: true,
-    seconds: 180,
     async run(world) {
       const names = ['letterlock-injector', ...configurations.map(({ name }) => name)].join(' ');
       const { items } = world.read(`mutatingwebhookconfigurations ${names}`) as {

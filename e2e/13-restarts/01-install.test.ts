@@ -19,7 +19,6 @@ export const steps: readonly Step[] = [
   }),
   {
     title: 'the three pods of a Deployment read the first password when they start',
-    seconds: 150,
     async run(world) {
       const image = await world.image('app');
       world.apply([namespaceObject(shop), namespaceObject(ci)]);

@@ -31,7 +31,6 @@ function demandOneUnavailable(minReady: number): void {
 export const steps: readonly Step[] = [
   {
     title: 'a new password restarts the containers in place, one pod at a time',
-    seconds: 150,
     async run(world) {
       const before = listRunningPods(world, shop).join();
       writePassword(world, 'second');
@@ -42,7 +41,6 @@ export const steps: readonly Step[] = [
   },
   {
     title: 'writing the same password again restarts no container',
-    seconds: 60,
     async run(world) {
       const before = readRestartCounts(world, 'orders');
       writePassword(world, 'second');
@@ -78,7 +76,6 @@ export const steps: readonly Step[] = [
   },
   {
     title: 'a pod that two budgets select is not evicted, and an event names the cause',
-    seconds: 120,
     async run(world) {
       const before = listRunningPods(world, shop, 'careful').join();
       world.apply([budget(1, 'second-budget')]);

@@ -10,7 +10,6 @@ export const steps: readonly Step[] = [
   ...sharedInstallSteps,
   {
     title: 'the service holds no key for a binding with two keepers, and each keeper starts in its own namespace',
-    seconds: 180,
     async run(world) {
       world.apply([namespaceObject(shop)]);
       for (const name of [...keepers, 'person']) world.letterlock(`key generate --out ${name}.key`);

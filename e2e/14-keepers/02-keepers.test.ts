@@ -12,7 +12,6 @@ const password = 'only-for-pods';
 export const steps: readonly Step[] = [
   {
     title: "a secret that a person encrypts to the binding's keepers reaches three pods",
-    seconds: 150,
     async run(world) {
       await writePassword(world, password);
       await scaleOrders(world, 3);
@@ -21,7 +20,6 @@ export const steps: readonly Step[] = [
   },
   {
     title: 'a Job and a StatefulSet get the secret through the keepers',
-    seconds: 150,
     async run(world) {
       const image = await world.image('app');
       world.apply([
@@ -36,7 +34,6 @@ export const steps: readonly Step[] = [
   },
   {
     title: 'while no keeper runs, new pods wait with the reason AwaitingKeeper and running pods stay Ready',
-    seconds: 150,
     async run(world) {
       for (const name of keepers) scaleKeeper(world, name, 0);
       await scaleOrders(world, 5);
@@ -51,7 +48,6 @@ export const steps: readonly Step[] = [
   },
   {
     title: 'the waiting pods get the secret as soon as one of the two keepers returns',
-    seconds: 150,
     async run(world) {
       scaleKeeper(world, keepers[1], 1);
       await waitForPassword(world, { namespace: shop, count: 5, password, seconds: 90 });
@@ -59,7 +55,6 @@ export const steps: readonly Step[] = [
   },
   {
     title: 'a version written during a rolling update reaches every pod',
-    seconds: 180,
     async run(world) {
       scaleKeeper(world, keepers[0], 1);
       world.kubectl(`-n ${shop} rollout restart deployment/orders`);
@@ -70,7 +65,6 @@ export const steps: readonly Step[] = [
   },
   ownClusterStep({
     title: "the server's memory contains neither the secret nor its key",
-    seconds: 120,
     async run(world) {
       const path = '{.status.containerStatuses[0].containerID}';
       const id = world.kubectl(`-n ${serviceNamespace} get pod letterlock-server-0 -o jsonpath=${path}`);
@@ -88,7 +82,6 @@ export const steps: readonly Step[] = [
   }),
   {
     title: 'the keepers refuse a pod that was changed during admission, and their log names the change',
-    seconds: 180,
     isRow: true,
     skipReason: ({ isOwnCluster }) =>
       isOwnCluster ? undefined : 'the cluster may not support MutatingAdmissionPolicy',
@@ -96,7 +89,6 @@ export const steps: readonly Step[] = [
   },
   {
     title: 'a one-time secret is encrypted directly to the pod that is waiting for it',
-    seconds: 120,
     async run(world) {
       const spec = {
         keyHeldBy: 'Pod',
@@ -127,7 +119,6 @@ export const steps: readonly Step[] = [
   },
   {
     title: 'a person outside the cluster writes and reads a secret of a binding with keyHeldBy: Reader',
-    seconds: 60,
     async run(world) {
       const id = readKeyId(world, 'person');
       const spec = {

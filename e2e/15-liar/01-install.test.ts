@@ -31,7 +31,6 @@ export const steps: readonly Step[] = [
   },
   {
     title: 'as a control, the lying service obtains a secret whose key it holds',
-    seconds: 120,
     run: (world) =>
       withLiar(world, (liar) =>
         withWriter(world, async (write) => {

@@ -72,7 +72,6 @@ export const steps: readonly Step[] = [
   },
   {
     title: 'workloads that are applied before their binding get no pods, unless another binding selects the pods',
-    seconds: 120,
     async run(world) {
       await applyBindings(world, [earlyBinding]);
       const image = await world.image('app');
@@ -94,7 +93,6 @@ export const steps: readonly Step[] = [
   },
   {
     title: 'one namespace gets real Secrets, and the other gets bindings with the same values and a keeper',
-    seconds: 180,
     async run(world) {
       const bindings = listBindings(world);
       await applyBindings(world, bindings);

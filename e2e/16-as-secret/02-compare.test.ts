@@ -56,7 +56,6 @@ function buildRow(shape: Shape): Step {
   return {
     title: `a pod that ${shape.title} sees the same with a binding as with a real Secret`,
     isRow: true,
-    seconds: 150,
     run: async (world) => requireSameViews(shape, await waitForViews(world, shape)),
   };
 }
@@ -74,7 +73,6 @@ export const steps: readonly Step[] = [
   {
     title: 'the comparison reports each variable, argument and file that differs between two real Secrets',
     isRow: true,
-    seconds: 150,
     async run(world) {
       const differences = compareShape(unequalShape, await waitForViews(world, unequalShape));
       const unreported = [

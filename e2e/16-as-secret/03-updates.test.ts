@@ -66,13 +66,11 @@ async function watchRotations(world: World): Promise<readonly string[]> {
 export const steps: readonly Step[] = [
   {
     title: 'with keyHeldBy: Pod, variables and a mixed volume are the same as with a real Secret',
-    seconds: 150,
     run: (world) =>
       requireSameViewsOnce(world, keeperShape, 'The pod had no password', (view) => view.variables.has('PASSWORD')),
   },
   {
     title: 'a changed ConfigMap reaches a mixed volume, and the application is not notified',
-    seconds: 150,
     async run(world) {
       const hasLevel = (level: string) => (view: View) => readFile(view, '/t/mixed/level') === level;
       await requireSameViewsOnce(world, rotatingShape, 'The ConfigMap was not mounted', hasLevel('info'));
@@ -86,7 +84,6 @@ export const steps: readonly Step[] = [
   },
   {
     title: 'a reader never sees a missing file, a partial file or an older version during rotations',
-    seconds: 150,
     async run(world) {
       const values = await watchRotations(world);
       const isRising = values.every((value, index) => Number(value) > Number(values[index - 1] ?? 0));
@@ -97,7 +94,6 @@ export const steps: readonly Step[] = [
   {
     title: 'with onUpdate HTTP, the application is notified after its mounted files have changed',
     isRow: true,
-    seconds: 90,
     async run(world) {
       await world.eventually('the application was not notified of the last version', () =>
         readLog(world, 'rotating').endsWith(`POST /reload ${lastVersion}\n`),
@@ -108,7 +104,6 @@ export const steps: readonly Step[] = [
   },
   {
     title: 'a binding with keyHeldBy: Pod gains a key, and its secret and one that restarts pods get a new version',
-    seconds: 150,
     async run(world) {
       const changed = [
         buildKeeperBinding(world, { user: 'admin', password: 'second', added: 'new key' }),
@@ -124,7 +119,6 @@ export const steps: readonly Step[] = [
   {
     title: 'a rotation reaches mounted volumes, but neither subPath mounts nor variables, as with a real Secret',
     isRow: true,
-    seconds: 150,
     run: (world) =>
       requireSameViewsOnce(
         world,
@@ -139,7 +133,6 @@ export const steps: readonly Step[] = [
   ...restartingShapes.map(({ name, title }): Step => ({
     title: `with onUpdate Restart, a pod that ${title} restarts with the new value`,
     isRow: true,
-    seconds: 90,
     run: (world) => world.eventually('the pod did not log the new value', () => readLog(world, name) === 'second\n'),
   })),
   {

@@ -330,7 +330,6 @@ export const steps: readonly Step[] = [
   ...Object.entries(rejected).map(([policy, requests]): Step => ({
     title: `policy ${policy} rejects requests that succeed without it`,
     isRow: true,
-    seconds: 180,
     async run(world) {
       const image = await world.image('app');
       const isRejected = (request: Request): boolean =>

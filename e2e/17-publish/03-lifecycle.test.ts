@@ -65,7 +65,6 @@ export const steps: readonly Step[] = [
   },
   {
     title: 'the publisher restores a Secret that was edited, deleted or made immutable',
-    seconds: 120,
     async run(world) {
       patchSecret(world, 'orders', { stringData: { password: 'edited', added: 'key' } });
       await waitForPassword(world, 'orders', 'second-value');
@@ -90,7 +89,6 @@ export const steps: readonly Step[] = [
   },
   {
     title: 'a foreign Secret is not overwritten, even without the policy, and the renamed Secret stays meanwhile',
-    seconds: 120,
     async run(world) {
       await withoutPolicy(world, 'publisher-secrets', async () => {
         // Wait until the API server has dropped the policy, so that the publisher's check and write see the same state.
@@ -157,7 +155,6 @@ export const steps: readonly Step[] = [
   },
   {
     title: 'a restarted publisher leaves the Secrets whose values the service has lost',
-    seconds: 120,
     async run(world) {
       const before = describeData(world, 'web-tls');
       world.kubectl(`-n ${service} delete pod -l app.kubernetes.io/component=publisher`);
@@ -168,7 +165,6 @@ export const steps: readonly Step[] = [
   },
   {
     title: 'deleting a binding deletes its Secret, unless the Secret is orphaned',
-    seconds: 120,
     async run(world) {
       world.kubectl(`-n ${web} delete lsb registry --cascade=orphan`);
       world.kubectl(`-n ${web} delete lsb orders`);

@@ -27,7 +27,6 @@ export const steps: readonly Step[] = [
   ...sharedInstallSteps,
   {
     title: 'pods that name a Secret are admitted while their binding does not claim that Secret',
-    seconds: 150,
     async run(world) {
       const image = await world.image('app');
       world.apply([

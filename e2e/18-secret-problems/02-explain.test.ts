@@ -48,7 +48,6 @@ const stuckPods = [
 export const steps: readonly Step[] = [
   ...refusals.map(({ name, when, says }): Step => ({
     title: `explain pod repeats the refusal of a pod that ${when}`,
-    seconds: 120,
     isRow: true,
     async run(world) {
       await waitForEvent(world, shop, name, 'FailedCreate');
@@ -60,7 +59,6 @@ export const steps: readonly Step[] = [
   ...stuckPods.map(({ app, when, reason, says }): Step => ({
     title: `an event and explain pod name the fix for a pod that ${when}`,
     isRow: true,
-    seconds: 120,
     async run(world) {
       const pod = findPod(world, app);
       assert.match((await waitForEvent(world, shop, pod, reason)).message, says);
@@ -87,7 +85,6 @@ export const steps: readonly Step[] = [
   {
     title: 'a pod waits for a value that cannot be a variable, and does not fall back to the Secret object',
     isRow: true,
-    seconds: 120,
     async run(world) {
       assert.match((await waitForEvent(world, migrating, 'apostrophe', 'FilesNotMade')).message, /apostrophes/);
       const explanation = explain(world, migrating, 'apostrophe-0');

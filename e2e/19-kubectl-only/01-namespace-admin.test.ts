@@ -41,7 +41,6 @@ export const steps: readonly Step[] = [
   },
   {
     title: 'the user writes a secret without an address or a fingerprint, and a pod receives it',
-    seconds: 180,
     async run(world) {
       user.kubectl('letterlock key generate');
       applyBinding();
@@ -70,7 +69,6 @@ export const steps: readonly Step[] = [
   },
   {
     title: 'the values of a deleted binding are listed until the binding is recreated',
-    seconds: 120,
     async run(world) {
       deepStrictEqual(listRetained(), []);
       user.kubectl('delete secretbinding orders-db');

@@ -16,7 +16,6 @@ export const steps: readonly Step[] = [
   })),
   {
     title: 'a namespace admin gets from nothing to a running pod with one command and one kubectl apply',
-    seconds: 150,
     async run(world) {
       world.apply([namespaceObject(shop), namespaceObject(store)]);
       const { status, stdout, stderr } = getUser(world).tryKubectl(createOrders);
@@ -29,7 +28,6 @@ export const steps: readonly Step[] = [
   },
   {
     title: 'create secret replaces neither an existing value nor, without its option, a retained one',
-    seconds: 120,
     run(world) {
       const user = getUser(world);
       assert.match(user.tryKubectl(createOrders).stderr, /already has version 1/);
@@ -41,7 +39,6 @@ export const steps: readonly Step[] = [
   },
   {
     title: 'a binding from a dry run receives its value later, and --readable lets the user read it',
-    seconds: 120,
     run(world) {
       const user = getUser(world);
       const create =

@@ -32,7 +32,6 @@ export const steps: readonly Step[] = [
   },
   {
     title: "the page's pod has followed the rename and the copy, and an added ServiceAccount has the same password",
-    seconds: 180,
     async run(world) {
       const password = readFileSync(join(world.folder, 'password.txt'), 'utf8');
       match(password, /^\w{32}$/);
@@ -46,7 +45,6 @@ export const steps: readonly Step[] = [
   },
   {
     title: 'two writers who change different keys at the same time both succeed, and the pod gets both values',
-    seconds: 180,
     async run(world) {
       const thumbprint = kubectl(world, 'letterlock key generate --out colleague.key --quiet').trim();
       const value = { name: 'colleague', thumbprint, secrets: ['db'] };

@@ -111,7 +111,6 @@ const allSteps: readonly Step[] = [
   },
   {
     title: 'a released agent reads a version in which one key was changed',
-    seconds: 100,
     async run(world) {
       await asWriter(world, (client) =>
         client.updateBindingSecret({ ...main, values: valuesOf({ password: 'changed' }) }),
@@ -121,7 +120,6 @@ const allSteps: readonly Step[] = [
   },
   {
     title: 'a released agent reads a rollback',
-    seconds: 100,
     async run(world) {
       await asWriter(world, (client) => client.rollbackBindingSecret({ ...main, ver: 1 }));
       await waitForValues(world, 'orders.main', 'orders:first');
@@ -129,7 +127,6 @@ const allSteps: readonly Step[] = [
   },
   {
     title: 'a released agent reads a copy',
-    seconds: 150,
     async run(world) {
       const allowCopyFrom = { binding: 'main', secret: 'db' };
       world.apply([buildBinding(world, 'copy', ['orders'], { secret: { allowCopyFrom } })]);
@@ -141,7 +138,6 @@ const allSteps: readonly Step[] = [
   },
   {
     title: 'a released agent reads a value that is shared with its ServiceAccount',
-    seconds: 100,
     async run(world) {
       const workload = { serviceAccountNames: ['orders', 'worker'], shareEarlierValuesWith: ['worker'] };
       world.kubectl(patchWords('main', { workload }));
@@ -175,7 +171,6 @@ const allSteps: readonly Step[] = [
   },
   {
     title: 'a released agent reads a value that was stored from a SecretEnvelope',
-    seconds: 100,
     async run(world) {
       // An envelope is stored only if it was signed in a later second than the last write.
       await pause(1100);

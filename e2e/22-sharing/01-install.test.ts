@@ -22,7 +22,6 @@ export const steps: readonly Step[] = [
   ...installSteps(service, prepareValues),
   {
     title: 'a pod receives the second version of a secret',
-    seconds: 180,
     async run(world) {
       for (const name of ['person', 'editor', 'dba', keeper]) world.letterlock(`key generate --out ${name}.key`);
       world.apply([namespaceObject(shop)]);

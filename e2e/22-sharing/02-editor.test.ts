@@ -69,7 +69,6 @@ export const steps: readonly Step[] = [
   },
   {
     title: 'the user may add a ServiceAccount and become a writer, but the new pods do not receive the stored value',
-    seconds: 120,
     async run(world) {
       const writers = { identities: ['person', 'editor'].map((name) => ({ ...holder(world, name), secrets: ['*'] })) };
       for (const binding of ['copy', 'main'])
@@ -101,7 +100,6 @@ export const steps: readonly Step[] = [
   },
   {
     title: 'a copy is refused without allowCopyFrom, and with it reaches only the ServiceAccounts of the source',
-    seconds: 120,
     async run(world) {
       await asEditor(world, async (client) => {
         await assert.rejects(client.copyBindingSecret(copy), { code: 'denied', reason: 'copy_not_allowed' });
@@ -132,7 +130,6 @@ export const steps: readonly Step[] = [
   },
   {
     title: 'the added ServiceAccount receives a later full write, after which a rollback is refused',
-    seconds: 120,
     async run(world) {
       await asEditor(world, async (client) => {
         await client.writeBindingSecret({ ...main, values: valuesOf({ username: 'new', password: 'known' }) });

@@ -38,7 +38,6 @@ export const steps: readonly Step[] = [
   ...installSteps(service),
   {
     title: 'a server whose cluster lacks the CRD serves bindings, and the CRD can be applied later',
-    seconds: 180,
     async run(world) {
       world.kubectl('delete crd secretenvelopes.letterlock.dev');
       const readLog = (): string => world.kubectl(`-n ${service} logs letterlock-server-0`);
@@ -86,7 +85,6 @@ export const steps: readonly Step[] = [
   },
   {
     title: 'applying the envelope again changes nothing, and deleting it destroys nothing',
-    seconds: 120,
     async run(world) {
       const before = readEnvelope();
       apply(world.facts.get('first')!);
@@ -99,7 +97,6 @@ export const steps: readonly Step[] = [
   },
   {
     title: 'an edited envelope is not healthy until it is stored, and the running pod follows',
-    seconds: 120,
     async run(world) {
       strictEqual(judgeHealth(apply(createEnvelope('second'))), health.waiting);
       await expectStored(world, 2, 'second');
@@ -107,7 +104,6 @@ export const steps: readonly Step[] = [
   },
   {
     title: 'a revert is refused, and the command in the status brings the earlier value back',
-    seconds: 120,
     async run(world) {
       apply(world.facts.get('first')!);
       const message = await waitForReason(world, 'Replayed', 'refused');
@@ -119,7 +115,6 @@ export const steps: readonly Step[] = [
   },
   {
     title: 'a direct write wins, the envelope stays healthy, and the command in the status catches Git up',
-    seconds: 180,
     async run(world) {
       asTeam('letterlock secret write db --binding orders-db --from-env-file -', 'username=orders\npassword=direct\n');
       const message = await waitForReason(world, 'Overwritten', 'stored');

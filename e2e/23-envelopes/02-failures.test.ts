@@ -59,7 +59,6 @@ async function buildEnvelope(world: World, name: string, { sign, edit, namespace
 export const steps: readonly Step[] = [
   {
     title: 'the team applies envelopes that each have one fault',
-    seconds: 120,
     async run(world) {
       world.kubectl(`letterlock identity revoke --key anna.key -- ${revoked.id}`);
       const keys = ['username', 'password'];

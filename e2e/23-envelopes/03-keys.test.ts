@@ -14,7 +14,6 @@ const waitForKeptPassword = (world: World, password: string): Promise<void> =>
 export const steps: readonly Step[] = [
   {
     title: 'with keyHeldBy: Pod, an envelope for the service is refused, and the status calls its value exposed',
-    seconds: 180,
     async run(world) {
       for (const name of [keeper, 'person']) world.letterlock(`key generate --out ${name}.key`);
       const keepers = [{ name: 'keeper', thumbprint: readKeyId(world, keeper) }];

@@ -153,7 +153,6 @@ const allSteps: readonly Step[] = [
   },
   {
     title: 'the keeper serves a pod of the new release without being changed',
-    seconds: 120,
     run: (world) => checkNewPodGetsKey(world, 'kept', 'kept'),
   },
   {
@@ -220,7 +219,6 @@ const allSteps: readonly Step[] = [
   },
   {
     title: 'while it is paused, new pods get the old agent and the canary',
-    seconds: 180,
     async run(world) {
       const names = [1, 2, 3, 4].map((index) => ({ name: `paused-${index}` }));
       // Separate requests reach different replicas.

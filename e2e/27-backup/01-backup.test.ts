@@ -158,7 +158,6 @@ export const steps: readonly Step[] = [
   },
   {
     title: 'a truncated or foreign backup is refused, and the servers keep running',
-    seconds: 120,
     run(world) {
       const before = listPods(world, 'server').map(({ uid }) => uid);
       const file = readFileSync(join(world.folder, 'canary.backup'));

@@ -80,7 +80,6 @@ export const steps: readonly Step[] = [
   },
   {
     title: 'doctor finds the members, the quota, the certificates and the CA in order',
-    seconds: 120,
     run: (world) =>
       waitForDoctor(
         world,
@@ -93,7 +92,6 @@ export const steps: readonly Step[] = [
   },
   {
     title: 'when the other two members lose their volumes, they wait, and doctor fails',
-    seconds: 180,
     async run(world) {
       loseVolumes(world, members.slice(0, 2));
       await waitForDoctor(world, 1, /^FAIL +etcd members: no quorum is possible/m);

@@ -109,7 +109,6 @@ export const steps: readonly Step[] = [
   },
   {
     title: 'a new pod reads the canary',
-    seconds: 120,
     async run(world) {
       await checkNewPodReads(world, 'after-the-outage', 'canary');
       noteRecovery(world);

@@ -14,7 +14,6 @@ const readPublishedKey = (world: World): string =>
 export const steps: readonly Step[] = [
   {
     title: 'a quorum rotates the instance key, and the service publishes the new key without sealing',
-    seconds: 180,
     async run(world) {
       const before = readPublishedKey(world);
       const change = 'quorum change --remove carla --rotate-instance-key --file change.signed';
@@ -33,7 +32,6 @@ export const steps: readonly Step[] = [
   },
   {
     title: 'a new pod reads the value from before the change',
-    seconds: 120,
     run: (world) => checkNewPodReads(world, 'after-the-new-key', 'after-the-outage'),
   },
   {

@@ -76,7 +76,6 @@ export const steps: readonly Step[] = [
   },
   {
     title: "the Service serves the page from the server's image, and does not serve the API",
-    seconds: 180,
     async run(world) {
       world.kubectl(`-n ${edge} wait --for=condition=Ready pod/visitor`);
       await world.eventually('the page was not served', () => fetchFromPod(world, edge, service).status === 0);
@@ -88,7 +87,6 @@ export const steps: readonly Step[] = [
   },
   networkPolicyStep({
     title: 'the NetworkPolicy keeps other namespaces away from the web listener',
-    seconds: 90,
     run(world) {
       world.kubectl(`-n ${outside} wait --for=condition=Ready pod/visitor`);
       match(fetchFromPod(world, outside, service).stderr, /timed out|Timeout|connect/);
@@ -96,7 +94,6 @@ export const steps: readonly Step[] = [
   }),
   {
     title: 'an admin invites a member through kubectl, and the member joins through another replica',
-    seconds: 180,
     async run(world) {
       const words = 'invite dave --path team --verbs wrap --join-address https://localhost:8443 --quiet';
       const [invitation = ''] = /letterlock:\/\/\S+/.exec(runAs(world, 'anna', words)) ?? [];
@@ -108,7 +105,6 @@ export const steps: readonly Step[] = [
   },
   {
     title: 'a sent secret reaches the guest whose code was confirmed, and not a stranger who came first',
-    seconds: 180,
     async run(world) {
       const link = (await runAsMember(world, 'send --quiet', 'canary')).trim();
       await visit(world, link, async (page) => {
@@ -127,7 +123,6 @@ export const steps: readonly Step[] = [
   },
   {
     title: 'a requested secret reaches the member',
-    seconds: 180,
     async run(world) {
       const made = JSON.parse(await runAsMember(world, 'request key --no-wait -o json')) as Record<string, string>;
       await visit(world, made['link']!, async (page) => {

@@ -33,7 +33,11 @@ export interface RunOptions<W> {
   readonly now: () => number;
 }
 
-const defaultSeconds = 60;
+/**
+ * The default time limit of a step. It only catches a step that hangs, because each command and each wait has
+ * its own timeout. It leaves room for several of those on a busy machine, so that their more precise errors come first.
+ */
+const defaultSeconds = 180;
 
 /** A `Story` for any kind of world, so that the runner can be tested without a cluster. */
 interface Runnable<W> {

@@ -9,7 +9,7 @@ export interface Step {
   readonly run: (world: World) => Promise<void> | void;
   /** Returns why the step cannot run on this cluster, or undefined if it can. By default, it runs on any. */
   readonly skipReason?: (world: World) => string | undefined;
-  /** The step's timeout in seconds. The default is 60. */
+  /** The step's timeout in seconds. The default is 180. */
   readonly seconds?: number;
   /**
    * Whether the step is a table row. No other step may depend on a row, so `ROW=` can select it alone, and its failure

@@ -16,6 +16,10 @@ import { prepareVolumes } from '../cluster/volumes.ts';
 import { buildImage, readImageDigest, getImageVariable, type BuiltImages, type ImageName } from './build-image.ts';
 import { Nodes } from './nodes.ts';
 
+const maxWebhookRetries = 3;
+/** The exit status of a process that SIGKILL stopped. */
+const killedStatus = 137;
+
 export interface CommandOptions {
   /** The text for the command's standard input. */
   readonly input?: string;
@@ -98,6 +102,14 @@ export class World implements Disposable {
     return spawn(this.#program('kubectl'), words, { cwd: this.folder, env: this.#environment() });
   }
 
+  /** Sends SIGTERM to a container's main process, so that the kubelet restarts the container. */
+  terminateContainer(namespace: string, pod: string, container: string): void {
+    const words = `-n ${namespace} exec ${pod} -c ${container} -- kill -TERM 1`;
+    const outcome = this.tryKubectl(words);
+    // The command runs in the container that it stops, so it may be killed too.
+    if (outcome.status !== killedStatus) requireSuccess('kubectl', words, outcome);
+  }
+
   /** Runs helm and returns its standard output. */
   helm(words: string | readonly string[], options: CommandOptions = {}): string {
     return requireSuccess('helm', words, this.#run(this.#program('helm'), words, options));
@@ -118,11 +130,15 @@ export class World implements Disposable {
     return this.#run('bash', ['-euo', 'pipefail', '-c', script], options);
   }
 
-  /** Applies a list of objects or a YAML document. */
+  /** Applies a list of objects or a YAML document. Retries if a busy machine made the webhook miss its deadline. */
   apply(manifest: string | readonly object[]): void {
     const items =
       typeof manifest === 'string' ? manifest : JSON.stringify({ apiVersion: 'v1', kind: 'List', items: manifest });
-    this.kubectl('apply -f -', { input: items });
+    const words = 'apply -f -';
+    let outcome = this.tryKubectl(words, { input: items });
+    for (let retries = 0; retries < maxWebhookRetries && isWebhookTimeout(outcome.stderr); retries += 1)
+      outcome = this.tryKubectl(words, { input: items });
+    requireSuccess('kubectl', words, outcome);
   }
 
   /** Runs `kubectl get` and returns the parsed JSON. */
@@ -259,6 +275,14 @@ export class World implements Disposable {
     });
     return { status, stdout: stdout ?? '', stderr: error === undefined ? stderr : `${stderr ?? ''}${error.message}` };
   }
+}
+
+/**
+ * Checks whether kubectl failed because a webhook responded too late, which an overloaded test machine causes. A replica
+ * that is not listening refuses or resets the connection instead.
+ */
+export function isWebhookTimeout(stderr: string): boolean {
+  return /webhook/.test(stderr) && /deadline exceeded|Client\.Timeout|handshake timeout/.test(stderr);
 }
 
 function requireSuccess(
