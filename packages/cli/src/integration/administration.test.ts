@@ -247,10 +247,15 @@ describe('seal and unseal', () => {
     await people.run('admin', 'share check');
     const { relay } = people.service;
     const hasNewKey = (): boolean => readFileSync(people.home.path('rita.key'), 'utf8').match(/BEGIN/g)?.length === 3;
-    relay.decideChunk = () => (hasNewKey() ? 'pass-without-answer' : 'pass');
+    const sent = Promise.withResolvers<void>();
+    relay.decideChunk = () => {
+      if (!hasNewKey()) return 'pass';
+      sent.resolve();
+      return 'pass-without-answer';
+    };
     const rotating = finish(people.start('writer', `identity rotate ${rita}`));
-    while (!hasNewKey()) await delay(20);
-    // Give the request time to reach the service.
+    await sent.promise;
+    // Give the service time to process the request.
     await delay(500);
     relay.decideChunk = () => 'pass';
     await people.run('admin', 'seal');

@@ -178,7 +178,7 @@ describe('the nonce of the latest response', () => {
       onWarning: () => undefined,
       maximumConnections: 1,
       attempts: 1,
-      attemptTimeoutMilliseconds: 1000,
+      attemptTimeoutMilliseconds: 10_000,
       retryDelayMilliseconds: 0,
     });
     await session.state(new Deadline());

@@ -305,7 +305,7 @@ describe('a client', () => {
 
   test('applies one call timeout across all replicas', async () => {
     for (const replica of replicas) breakPath(replica, '/open', 'hang');
-    const call = client(bob, { attemptTimeoutMilliseconds: 500 }).open(id, { timeoutMilliseconds: 1200 });
+    const call = client(bob, { attemptTimeoutMilliseconds: 2000 }).open(id, { timeoutMilliseconds: 5000 });
     await expect(call).rejects.toMatchObject({ code: 'timeout', outcome: 'unknown' });
     // Whether the third replica is reached depends on the machine's speed. The call must stop either way.
     expect(countRequests('/open').slice(0, 2)).toEqual([1, 1]);

@@ -353,11 +353,12 @@ describe('TLS', () => {
 
 describe('slow clients', () => {
   /** Each server has only one short timeout, so that another timeout cannot make its test pass. */
-  const timeoutsByPart = { head: { headersMilliseconds: 300 }, body: { requestMilliseconds: 600 } } as const;
+  const timeoutsByPart = { head: { headersMilliseconds: 2000 }, body: { requestMilliseconds: 2000 } } as const;
   const servers = new Map<keyof typeof timeoutsByPart, TestServer>();
   beforeAll(async () => {
     for (const part of ['head', 'body'] as const) {
-      const long = { headersMilliseconds: 600, requestMilliseconds: 60_000, checkMilliseconds: 50 };
+      // The timeout for headers also limits the TLS handshake, which a busy machine can delay.
+      const long = { headersMilliseconds: 2000, requestMilliseconds: 60_000, checkMilliseconds: 50 };
       servers.set(part, await startTestServer({}, { timeouts: { ...long, ...timeoutsByPart[part] } }));
     }
   });

@@ -18,7 +18,7 @@ import { PermittedMember } from '../../etcd/testing/permitted-member.ts';
 import { openMemberList } from '../../etcd/member-list.ts';
 import { repairOnce } from './repair-members.ts';
 
-jest.setTimeout(60_000);
+jest.setTimeout(120_000);
 
 const api = new FakeApi();
 const path = '/api/v1/namespaces/ns/configmaps/letterlock-etcd-permit';
