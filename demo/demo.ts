@@ -6,9 +6,10 @@
 import { copyFileSync, existsSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { request } from 'node:https';
 import { startTestServer } from '@letterlock/client/testing';
+import { reservePort } from '@letterlock/server/testing/ports';
 import { startCuttingProxy } from './cutting-proxy.ts';
 import { showDurable } from './durable.ts';
-import { printChapter, printDetail, confirm, findFreePort, print, Stage, type Person } from './stage.ts';
+import { printChapter, printDetail, confirm, print, Stage, type Person } from './stage.ts';
 
 /** Candidates for the demo's secret: binary files that nearly every machine has. */
 const sampleFiles = ['/bin/ls', '/usr/bin/env', '/bin/cat', '/bin/sh'];
@@ -34,7 +35,7 @@ const content = readFileSync(stage.path('ledger.bin'));
 print('This demo runs the real Letterlock programs over TLS on this machine. Set VERBOSE=1 to see every command.');
 printDetail('\n── Setup: an in-memory service, two admins, a writer (walter) and a reader (rita)');
 for (const name of ['anna', 'ben']) await operator.letterlock(`init admin --name ${name}`, { isDetail: true });
-const [port, proxyPort] = [await findFreePort(), await findFreePort()];
+const [port, proxyPort] = [await reservePort(), await reservePort()];
 const address = `https://127.0.0.1:${port}`;
 const proxied = `https://127.0.0.1:${proxyPort}`;
 const { fingerprint, boot } = await stage.startServer(

@@ -1,17 +1,9 @@
 /** The second half of `make demo`: a durable installation with three admins and two replicas on a real etcd. @module */
 import { existsSync, readFileSync } from 'node:fs';
+import { reservePort } from '@letterlock/server/testing/ports';
 import { startCuttingProxy } from './cutting-proxy.ts';
 import { buildEtcd, startEtcd } from './etcd.ts';
-import {
-  printChapter,
-  printDetail,
-  confirm,
-  findFreePort,
-  print,
-  type Person,
-  type RunningServer,
-  type Stage,
-} from './stage.ts';
+import { printChapter, printDetail, confirm, print, type Person, type RunningServer, type Stage } from './stage.ts';
 import { sendWrongShare } from './wrong-share.ts';
 
 export interface Cast {
@@ -45,7 +37,7 @@ export async function showDurable(stage: Stage, cast: Cast): Promise<void> {
   for (const admin of Object.values(admins))
     await admin.letterlock(`init admin --name ${admin.name}`, { isDetail: true });
   const store = await startEtcd(stage, program);
-  const [port, otherPort, proxyPort] = [await findFreePort(), await findFreePort(), await findFreePort()];
+  const [port, otherPort, proxyPort] = [await reservePort(), await reservePort(), await reservePort()];
   const [first, second, proxied] = [port, otherPort, proxyPort].map((each) => `https://127.0.0.1:${each}`) as [
     string,
     string,

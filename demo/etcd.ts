@@ -5,7 +5,8 @@ import { connect } from 'node:net';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { certificatePem, createSelfSignedCertificate, generateSigningKey } from '@letterlock/crypto';
-import { printDetail, findFreePort, waitForOutcome, print, type Stage } from './stage.ts';
+import { reservePort } from '@letterlock/server/testing/ports';
+import { printDetail, waitForOutcome, print, type Stage } from './stage.ts';
 
 const buildScript = join(import.meta.dirname, '..', 'tools', 'etcd', 'build.sh');
 const startMilliseconds = 20_000;
@@ -35,7 +36,7 @@ export async function buildEtcd(): Promise<string | undefined> {
  * @returns The flags that connect `letterlock server` to this etcd.
  */
 export async function startEtcd(stage: Stage, program: string): Promise<string> {
-  const [port, peerPort] = [await findFreePort(), await findFreePort()];
+  const [port, peerPort] = [await reservePort(), await reservePort()];
   writeCertificate(stage, 'etcd', ['localhost', '127.0.0.1']);
   writeCertificate(stage, 'store', []);
   const args =

@@ -6,7 +6,6 @@
 import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
-import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
@@ -186,14 +185,6 @@ export function printChapter(title: string, why?: string): void {
 export function confirm(holds: boolean, text: string): void {
   if (!holds) throw new Error(`A check of the demo failed: ${text}`);
   print(`   ✓ ${text}`);
-}
-
-export async function findFreePort(): Promise<number> {
-  const server = createServer();
-  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
-  const { port } = server.address() as { readonly port: number };
-  await new Promise((resolve) => server.close(resolve));
-  return port;
 }
 
 /** Output lines are truncated to this length, except with VERBOSE=1. */

@@ -7,7 +7,8 @@ import type { InjectionSettings } from '@letterlock/core';
 import { generateSigningKey, readCertificate } from '@letterlock/crypto';
 import { encodeBase64url, trustConfigMap } from '@letterlock/protocol';
 import { loadConfig } from '@letterlock/server/config';
-import { EtcdServer, freePort } from '@letterlock/server/testing';
+import { EtcdServer } from '@letterlock/server/testing';
+import { reservePort } from '@letterlock/server/testing/ports';
 import { createAdminCertificate } from '../../e2e/replicas/installation.ts';
 import type { AgentEvents, AgentsFunctions } from './agents-process.ts';
 import type { ApiFunctions } from './api-process.ts';
@@ -234,7 +235,7 @@ export class Fleet implements AsyncDisposable {
     const { checkout = join(import.meta.dirname, '../..'), replicas, memoryMebibytes = 512, profile } = this.#options;
     const etcd = await EtcdServer.start({ isDurable: true });
     this.#resources.defer(() => etcd.close());
-    const ports = { direct: await freePort(), grpc: await freePort(), health: await freePort() };
+    const ports = { direct: await reservePort(), grpc: await reservePort(), health: await reservePort() };
     const addresses = Array.from({ length: replicas }, (_, index) => `127.0.1.${index + 1}`);
     const keys = addresses.map(() => generateSigningKey('P-256'));
     const serviceOrigin = `https://${serviceHost}:${ports.direct}`;

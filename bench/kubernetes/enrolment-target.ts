@@ -5,7 +5,6 @@
 import { fork, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { createServer, type AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { readSecret, RpcClient, type Trust } from '@letterlock/agent/testing';
@@ -18,6 +17,7 @@ import {
   verifyBundle,
 } from '@letterlock/crypto';
 import { decodeBase64url, formatWorkloadSelector } from '@letterlock/protocol';
+import { reservePort } from '@letterlock/server/testing/ports';
 import type { ServerSettings, StartedServer } from './enrolment-server.ts';
 
 /** A pod whose agent has its certificate. */
@@ -44,7 +44,7 @@ export async function startEnrolmentTarget(baseline: string | undefined): Promis
   await using stack = new AsyncDisposableStack();
   const folder = mkdtempSync(join(tmpdir(), 'letterlock-bench-'));
   stack.defer(() => rmSync(folder, { recursive: true, force: true }));
-  const [writer, grpcPort] = [createIdentity(), await findFreePort()];
+  const [writer, grpcPort] = [createIdentity(), await reservePort()];
   const settings: ServerSettings = {
     baseline,
     flags: buildFlags(folder, grpcPort),
@@ -152,10 +152,4 @@ function receive<T>(server: ChildProcess): Promise<T> {
       resolve(message as T);
     });
   });
-}
-
-async function findFreePort(): Promise<number> {
-  await using listener = createServer().listen(0, '127.0.0.1');
-  await once(listener, 'listening');
-  return (listener.address() as AddressInfo).port;
 }

@@ -3,7 +3,7 @@ import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { openSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { freePort } from '@letterlock/server/testing';
+import { reservePort } from '@letterlock/server/testing/ports';
 import type { Failpoint } from './failpoint-store.ts';
 import type { ClockSetting, ReplicaMessage } from './server-with-failpoints.ts';
 import { TcpProxy } from './tcp-proxy.ts';
@@ -49,7 +49,7 @@ export class Replica {
   }
 
   static async start(options: ReplicaOptions): Promise<Replica> {
-    const port = await freePort();
+    const port = await reservePort();
     const replica = new Replica(options, port, await TcpProxy.start(port));
     await replica.start();
     return replica;

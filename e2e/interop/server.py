@@ -1,7 +1,9 @@
 """Starts `letterlock server` with an in-memory store on a free loopback port. e2e/fuzz uses this module too."""
 
+import errno
 import json
 import os
+import random
 import re
 import socket
 import subprocess
@@ -17,6 +19,9 @@ ROOT = Path(__file__).resolve().parents[2]
 PROGRAM = ROOT / "packages/cli/bin/letterlock"
 START_SECONDS = 90
 STOP_SECONDS = 30
+PORTS = range(16_000, 30_000)
+
+_port_locks: list[socket.socket] = []
 
 
 class Server:
@@ -26,7 +31,7 @@ class Server:
         self._folder = tempfile.TemporaryDirectory(prefix="letterlock-interop-")
         self.folder = Path(self._folder.name)
         self.admins = (Admin("alice"), Admin("bob"))
-        port = _free_port()
+        port = _reserve_port()
         self.origin = f"https://127.0.0.1:{port}"
         self._log_path = self.folder / "server.log"
         with self._log_path.open("wb") as log:
@@ -108,7 +113,19 @@ class Server:
             time.sleep(0.05)
 
 
-def _free_port() -> int:
-    with socket.socket() as probe:
-        probe.bind(("127.0.0.1", 0))
-        return probe.getsockname()[1]
+def _reserve_port() -> int:
+    """Reserves a TCP port until this process exits. packages/server/src/testing/ports.ts explains the method."""
+    for port in random.sample(PORTS, len(PORTS)):
+        lock = socket.socket(type=socket.SOCK_DGRAM)
+        try:
+            lock.bind(("127.0.0.1", port))
+            with socket.socket() as probe:
+                probe.bind(("127.0.0.1", port))
+        except OSError as error:
+            lock.close()
+            if error.errno != errno.EADDRINUSE:
+                raise
+        else:
+            _port_locks.append(lock)
+            return port
+    raise RuntimeError("Cannot reserve a port: every port in the range is reserved or in use")

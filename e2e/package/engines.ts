@@ -6,10 +6,10 @@
 import { execFileSync, spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, mkdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
-import { createServer, type AddressInfo } from 'node:net';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { reservePort } from '@letterlock/server/testing/ports';
 
 const packages = ['docker.io', 'containerd', 'runc', 'docker-registry', 'skopeo'];
 
@@ -28,7 +28,7 @@ export interface Engines {
 export async function startEngines(folder: string): Promise<Engines> {
   const root = unpack();
   const libraries = execFileSync('sh', ['-c', `dirname "$(find '${root}/usr/lib' -name 'libgpgme.so.*' | head -1)"`]);
-  const port = await freePort();
+  const port = await reservePort();
   const registry = `localhost:${port}`;
   const socket = `unix://${folder}/docker.sock`;
   const variables = {
@@ -111,12 +111,4 @@ function unpack(): string {
     }
   }
   return join(cached, 'root');
-}
-
-async function freePort(): Promise<number> {
-  const server = createServer().listen(0, '127.0.0.1');
-  await once(server, 'listening');
-  const { port } = server.address() as AddressInfo;
-  server.close();
-  return port;
 }

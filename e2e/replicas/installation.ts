@@ -14,7 +14,8 @@ import {
 } from '@letterlock/client';
 import { certificatePem, createSelfSignedCertificate, generateSigningKey, readCertificate } from '@letterlock/crypto';
 import { encodeBase64url } from '@letterlock/protocol';
-import { EtcdServer, freePort } from '@letterlock/server/testing';
+import { EtcdServer } from '@letterlock/server/testing';
+import { reservePort } from '@letterlock/server/testing/ports';
 import { program, Replica } from './replica.ts';
 
 /** A public origin that all replicas share. Its name is never resolved, because clients dial explicit addresses. */
@@ -70,10 +71,10 @@ export class Installation implements AsyncDisposable {
    */
   static async start({ hasPeers = false, hasAuditFiles = false } = {}): Promise<Installation> {
     const etcd = await EtcdServer.start();
-    const peerPorts = hasPeers ? [await freePort(), await freePort(), await freePort()] : [];
+    const peerPorts = hasPeers ? [await reservePort(), await reservePort(), await reservePort()] : [];
     const created = new Installation(
       etcd,
-      [await freePort(), await freePort(), await freePort()],
+      [await reservePort(), await reservePort(), await reservePort()],
       peerPorts,
       hasAuditFiles,
     );

@@ -2,7 +2,8 @@
 import { afterAll, beforeAll, describe, expect, jest, test } from '@jest/globals';
 import { setTimeout as pause } from 'node:timers/promises';
 import { inspectServer, LetterlockClient } from '@letterlock/client';
-import { buildMilliseconds, freePort } from '@letterlock/server/testing';
+import { buildMilliseconds } from '@letterlock/server/testing';
+import { reservePort } from '@letterlock/server/testing/ports';
 import { startCuttingProxy } from '../../demo/cutting-proxy.ts';
 import { Installation, sharedOrigin } from './installation.ts';
 import { runLoad } from './load.ts';
@@ -137,7 +138,7 @@ describe('opening a wrap', () => {
     const { id } = await installation.client(writer).wrap({ to: reader.id, path: 'team-a/db', content });
     let killed: Promise<void> | undefined;
     const proxy = await startCuttingProxy({
-      port: await freePort(),
+      port: await reservePort(),
       to: first.port,
       afterBytes: 20_000,
       onCut: () => {

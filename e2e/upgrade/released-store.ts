@@ -10,7 +10,8 @@ import { buildLivePod, liveBinding, reviewedPod } from '@letterlock/core/testing
 import { generateOpeningKey, generateSigningKey, getSealingKey } from '@letterlock/crypto';
 import { loadConfig } from '@letterlock/server/config';
 import { startServer, type RunningServer } from '@letterlock/server/main';
-import { EtcdServer, EtcdStore, freePort } from '@letterlock/server/testing';
+import { EtcdServer, EtcdStore } from '@letterlock/server/testing';
+import { reservePort } from '@letterlock/server/testing/ports';
 import { createEtcdSettings, createFakeWorkloads, TestAgent } from '@letterlock/server/testing/workloads';
 
 interface Facts {
@@ -94,7 +95,7 @@ export class ReleasedStore {
   /** Starts a sealed server, whose settings name the admins of the released store. */
   async startServer(store: keyof typeof prefixes): Promise<void> {
     this.#startedMilliseconds ??= Date.now();
-    this.#agentsPort = await freePort();
+    this.#agentsPort = await reservePort();
     const flags = {
       ...this.#flags,
       'etcd-prefix': prefixes[store],

@@ -13,14 +13,14 @@ import { reviewedPod } from '../../../packages/core/src/proof/testing/token-revi
 import { certificatePem, createSelfSignedCertificate, generateSigningKey } from '@letterlock/crypto';
 import { audiencePrefixes } from '@letterlock/protocol';
 import { loadConfig, startServer, type StartOptions } from '@letterlock/server';
-import { freePort } from '../../../packages/server/src/etcd/testing/etcd-server.ts';
+import { reservePort } from '../../../packages/server/src/testing/ports.ts';
 import { localSettings, localDigests } from '../local/installation.ts';
 import { controlListener, controls, liar } from './preload.ts';
 
 type Services = NonNullable<Parameters<NonNullable<NonNullable<StartOptions['workloadPorts']>['unsealed']>>[0]>;
 
 const [folder, ...origins] = process.argv.slice(2);
-const ports = { direct: await freePort(), grpc: await freePort() };
+const ports = { direct: await reservePort(), grpc: await reservePort() };
 const { trustDomain } = localSettings;
 const [witness, bindings] = [new FakeWitness(), new FakeBindings()];
 const key = generateSigningKey();

@@ -4,7 +4,7 @@
  * @module
  */
 export { EtcdStore } from './etcd/etcd-store.ts';
-export { buildMilliseconds, createCertificate, EtcdServer, etcdProgram, freePort } from './etcd/testing/etcd-server.ts';
+export { buildMilliseconds, createCertificate, EtcdServer, etcdProgram } from './etcd/testing/etcd-server.ts';
 export { openKubernetesApi } from './kube/kubernetes-api.ts';
 export { FakeApi } from './kube/testing/fake-api.ts';
 export { kubeContract } from './kube/testing/kube-contract.ts';

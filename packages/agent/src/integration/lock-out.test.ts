@@ -4,10 +4,9 @@
  * @module
  */
 import { existsSync, readFileSync } from 'node:fs';
-import { createServer, type AddressInfo } from 'node:net';
-import { once } from 'node:events';
 import { afterEach, describe, expect, test } from '@jest/globals';
 import { buildLivePod, reviewedPod } from '@letterlock/core/testing';
+import { reservePort } from '@letterlock/server/testing/ports';
 import { AgentWorld, eventually, target, writerToken } from '../testing/agent-world.ts';
 import type { RunningAgent } from '../testing/running-agent.ts';
 import { LosingProxy } from '../testing/losing-proxy.ts';
@@ -50,19 +49,10 @@ const fileIs = (agent: RunningAgent, text: string): Promise<true> =>
     return existsSync(path) && readFileSync(path, 'utf8') === text ? true : undefined;
   });
 
-async function freePort(): Promise<number> {
-  const server = createServer().listen(0, '127.0.0.1');
-  await once(server, 'listening');
-  const { port } = server.address() as AddressInfo;
-  server.close();
-  await once(server, 'close');
-  return port;
-}
-
 describe('a legitimate agent', () => {
   test('enrols again with the same key after the response was lost', async () => {
     const proxy = await LosingProxy.start();
-    const direct = await freePort();
+    const direct = await reservePort();
     proxy.forwardTo(direct);
     const world = await start({
       'listen-direct': `127.0.0.1:${direct}`,

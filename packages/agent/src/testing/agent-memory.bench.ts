@@ -11,7 +11,8 @@ import { connect, createServer, type AddressInfo, type Server } from 'node:net';
 import { cpus } from 'node:os';
 import { setTimeout as pause } from 'node:timers/promises';
 import { expect, test } from '@jest/globals';
-import { AgentWorld, eventually, freePort, target, writerToken } from './agent-world.ts';
+import { reservePort } from '@letterlock/server/testing/ports';
+import { AgentWorld, eventually, target, writerToken } from './agent-world.ts';
 import type { RunningAgent } from './running-agent.ts';
 
 const calls = Number(process.env['CALLS'] ?? 400);
@@ -99,7 +100,7 @@ async function startTimes(world: AgentWorld, proxy: Server): Promise<StartTimes>
 const getOrigin = (server: Server): string => `https://127.0.0.1:${(server.address() as AddressInfo).port}`;
 
 async function measureStart(): Promise<void> {
-  const port = await freePort();
+  const port = await reservePort();
   const proxy = createServer((socket) => {
     const other = connect(port, '127.0.0.1');
     socket.pipe(other).pipe(socket);

@@ -1,8 +1,6 @@
 /** A test fixture: a real server in this process with a fake Kubernetes, and real agents as child processes. @module */
 import { randomUUID } from 'node:crypto';
-import { once } from 'node:events';
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { createServer, type AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { LetterlockClient, createIdentityFromKeys } from '@letterlock/client';
@@ -20,6 +18,7 @@ import { writePodDelivery, type BindingDelivery, type PodDelivery } from '@lette
 import { TrustFolder, type Trust } from '../connection/trust-folder.ts';
 import { bundleAgent, runAgent, type RunningAgent } from './running-agent.ts';
 import { loadConfig, startServer, type RunningServer, type StartOptions } from '@letterlock/server';
+import { reservePort } from '@letterlock/server/testing/ports';
 
 type KubernetesPorts = NonNullable<StartOptions['workloadPorts']>;
 type KubernetesServices = Parameters<NonNullable<KubernetesPorts['unsealed']>>[0];
@@ -45,16 +44,6 @@ export async function eventually<T>(what: string, poll: () => T | undefined | Pr
     if (Date.now() > until) throw new Error(`Timed out waiting until ${what}`);
     await new Promise((resolve) => setTimeout(resolve, 30));
   }
-}
-
-export async function freePort(): Promise<number> {
-  const server = createServer();
-  server.listen(0, '127.0.0.1');
-  await once(server, 'listening');
-  const { port } = server.address() as AddressInfo;
-  server.close();
-  await once(server, 'close');
-  return port;
 }
 
 export interface TestPod {
@@ -93,7 +82,7 @@ export class AgentWorld {
         notAfterSeconds: nowSeconds + 3600,
       }),
     );
-    world.#grpcPort = await freePort();
+    world.#grpcPort = await reservePort();
     world.witness.pods.set(`${reviewedPod.namespace}/${reviewedPod.podName}`, buildLivePod());
     world.witness.tokens.set(enrolToken, { facts: reviewedPod, audience: `letterlock-enrol:${trustDomain}` });
     world.witness.tokens.set(writerToken, { facts: reviewedPod, audience: `letterlock-write:${trustDomain}` });

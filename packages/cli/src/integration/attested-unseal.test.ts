@@ -9,8 +9,9 @@ import { writeFileSync } from 'node:fs';
 import { afterAll, afterEach, beforeAll, describe, expect, jest, test } from '@jest/globals';
 import { generateSigningKey } from '@letterlock/crypto';
 import { buildMilliseconds, EtcdServer } from '@letterlock/server/testing';
+import { reservePort } from '@letterlock/server/testing/ports';
 import { KnownServersFile } from '../state/known-servers.ts';
-import { freePort, Relay } from '../testing/relay.ts';
+import { Relay } from '../testing/relay.ts';
 import { createHome, runCli, startCli, splitCommandLine, type Home, type CliResult } from '../testing/run-cli.ts';
 import { runAtTerminal } from '../testing/terminal.ts';
 
@@ -40,7 +41,7 @@ async function start(attest: typeof replica | undefined, prefix = 'letterlock/')
     return home!.path(name);
   };
   const { ca, certificate, key } = etcd.credentials!;
-  relay.targetPort = await freePort();
+  relay.targetPort = await reservePort();
   const flags = {
     store: 'etcd',
     'etcd-endpoints': etcd.endpoint,
@@ -120,7 +121,7 @@ describe('a service with a static identity', () => {
   test('is initialised through --dial when its address does not lead to it', async () => {
     const boot = await start(undefined, 'dialled/');
     const port = relay.targetPort;
-    relay.targetPort = await freePort();
+    relay.targetPort = await reservePort();
     using fresh = createHome();
     const file = (name: string): string => home!.path(name);
     const who = `--certificates ${file('anna.crt')} ${file('ben.crt')} --key ${file('anna.key')}`;

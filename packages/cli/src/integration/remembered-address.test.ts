@@ -1,12 +1,12 @@
 import { writeFileSync } from 'node:fs';
 import { expect, test } from '@jest/globals';
+import { reservePort } from '@letterlock/server/testing/ports';
 import { KnownServersFile } from '../state/known-servers.ts';
 import { usePeople } from '../testing/people.ts';
-import { freePort } from '../testing/relay.ts';
 import { createHome, runCli, splitCommandLine, type Home, type CliResult } from '../testing/run-cli.ts';
 
 const people = usePeople();
-const other = { origin: `https://127.0.0.1:${await freePort()}`, fingerprint: 'A'.repeat(43) };
+const other = { origin: `https://127.0.0.1:${await reservePort()}`, fingerprint: 'A'.repeat(43) };
 
 const run = (home: Home, command: string, environment = {}): Promise<CliResult> =>
   runCli(splitCommandLine(command), { home, environment });

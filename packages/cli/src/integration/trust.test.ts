@@ -2,11 +2,11 @@ import { beforeEach, describe, expect, test } from '@jest/globals';
 import { chmodSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { inspectServer } from '@letterlock/client';
+import { reservePort } from '@letterlock/server/testing/ports';
 import { KnownIdentitiesFile } from '../state/known-identities.ts';
 import { KnownServersFile, type KnownServer } from '../state/known-servers.ts';
 import { openSeenHolders } from '../state/seen-file.ts';
 import { usePeople } from '../testing/people.ts';
-import { freePort } from '../testing/relay.ts';
 import { createHome, runCli, splitCommandLine } from '../testing/run-cli.ts';
 
 const people = usePeople();
@@ -255,7 +255,7 @@ describe('pinned identities', () => {
 describe('"doctor" with several addresses', () => {
   test('checks each address, and names the one that does not respond', async () => {
     pins.put(people.service.origin, pin);
-    const silent = `https://localhost:${await freePort()}`;
+    const silent = `https://localhost:${await reservePort()}`;
 
     const { status, stdout } = await people.run(
       'writer',

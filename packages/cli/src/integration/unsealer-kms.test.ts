@@ -5,8 +5,8 @@ import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, jest, test } from '@jest/globals';
 import { createIdentity } from '@letterlock/client';
+import { reservePort } from '@letterlock/server/testing/ports';
 import { writeKeyFile } from '../files/key-file.ts';
-import { freePort } from '../testing/relay.ts';
 import { createHome, runCli, splitCommandLine, startCli } from '../testing/run-cli.ts';
 
 jest.setTimeout(90_000);
@@ -40,7 +40,7 @@ function waitForLine(child: ChildProcess, pattern: RegExp): Promise<RegExpExecAr
 beforeAll(async () => {
   const install = join(import.meta.dirname, '../../../../tools/moto/install.sh');
   const python = execFileSync(install, { encoding: 'utf8', timeout: installMilliseconds }).trim();
-  const port = await freePort();
+  const port = await reservePort();
   endpoint = `http://127.0.0.1:${port}`;
   moto = spawn(python, ['-m', 'moto.server', '-H', '127.0.0.1', '-p', String(port)], {
     env: { AWS_EC2_METADATA_DISABLED: 'true', HOME: home.folder },

@@ -1,8 +1,8 @@
 import { describe, expect, test } from '@jest/globals';
 import { randomBytes } from 'node:crypto';
 import { existsSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { reservePort } from '@letterlock/server/testing/ports';
 import { usePeople } from '../testing/people.ts';
-import { freePort } from '../testing/relay.ts';
 import { finish, program, runCli, startProgram, splitCommandLine } from '../testing/run-cli.ts';
 
 const people = usePeople();
@@ -198,7 +198,7 @@ describe('the exit status', () => {
 
   test('is 7 when nothing listens at the address', async () => {
     const { status, stderr } = await runCli(
-      splitCommandLine(`status --address https://localhost:${await freePort()}`),
+      splitCommandLine(`status --address https://localhost:${await reservePort()}`),
       {
         home: people.home,
       },

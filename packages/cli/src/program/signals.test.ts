@@ -4,8 +4,8 @@ import { existsSync, renameSync } from 'node:fs';
 import { createServer, type AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
+import { reservePort } from '@letterlock/server/testing/ports';
 import { Signals } from './signals.ts';
-import { freePort } from '../testing/relay.ts';
 import {
   finish,
   createHome,
@@ -117,7 +117,7 @@ describe('letterlock server', () => {
   };
 
   test('survives signals that do not ask it to stop, and reopens a rotated audit file on SIGHUP', async () => {
-    const port = await freePort();
+    const port = await reservePort();
     const file = join(home.folder, 'audit.jsonl');
     const child = startCli([...serve(port), '--audit-sinks', `file:${file}`], { home });
     const exited = finish(child);
@@ -139,7 +139,7 @@ describe('letterlock server', () => {
   });
 
   test('continues when its terminal closes, and exits with 0 after a later SIGTERM', async () => {
-    const port = await freePort();
+    const port = await reservePort();
     const helper = join(import.meta.dirname, '../testing/closing-terminal.py');
     const shell = startProgram('python3', [helper, 'boot  ', program, ...serve(port)], { home });
     const lines = createInterface({ input: shell.stdout! })[Symbol.asyncIterator]();
@@ -157,7 +157,7 @@ describe('letterlock server', () => {
     await new Promise<void>((resolve) => silent.listen(0, '127.0.0.1', resolve));
     const { port } = silent.address() as AddressInfo;
     const etcd = `--store etcd --etcd-endpoints https://localhost:${port} --etcd-ca-file a.crt --etcd-cert-file a.crt --etcd-key-file a.key`;
-    const command = serve(await freePort())
+    const command = serve(await reservePort())
       .join(' ')
       .replace('--store memory', etcd);
     const child = startCli(splitCommandLine(command), { home });

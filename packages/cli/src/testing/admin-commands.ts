@@ -10,6 +10,7 @@ import { MemoryStore, type Entry } from '@letterlock/core';
 import { generateSigningKey } from '@letterlock/crypto';
 import { loadConfig } from '@letterlock/server/config';
 import { startServer, type RunningServer } from '@letterlock/server/main';
+import { reservePort } from '@letterlock/server/testing/ports';
 import { resolveSettings, type GlobalOptions } from '../config/settings.ts';
 import { toExitReport } from '../errors/exit-status.ts';
 import { createAdminFiles } from '../files/admin-files.ts';
@@ -19,7 +20,6 @@ import { openLocalFiles, type Context } from '../program/context.ts';
 import { hideDashedIds, showDashedIds } from '../program/program.ts';
 import { Output } from '../terminal/output.ts';
 import type { Terminal } from '../terminal/prompt.ts';
-import { freePort } from './relay.ts';
 import { createHome, splitCommandLine } from './run-cli.ts';
 
 export interface AdminOutcome {
@@ -53,7 +53,7 @@ export class AdminCommands implements AsyncDisposable {
       createAdminFiles({ name, kind: 'P-256', folder, isReplacing: false, nowSeconds });
     const pem = commands.#replicaKey.keyObject.export({ format: 'pem', type: 'pkcs8' });
     writeFileAtomically(join(folder, 'replica.pem'), pem, { isReplacing: false });
-    commands.#port = await freePort();
+    commands.#port = await reservePort();
     await commands.restart([]);
     for (const name of ['anna', 'ben', 'carla'])
       await commands.demand(name, `share check --trust ${commands.fingerprint}`);

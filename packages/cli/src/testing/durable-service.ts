@@ -5,7 +5,8 @@ import { createSelfSignedCertificate, certificatePem, generateSigningKey } from 
 import { encodeBase64url } from '@letterlock/protocol';
 import { loadConfig } from '@letterlock/server/config';
 import { startServer } from '@letterlock/server/main';
-import { EtcdServer, EtcdStore, freePort } from '@letterlock/server/testing';
+import { EtcdServer, EtcdStore } from '@letterlock/server/testing';
+import { reservePort } from '@letterlock/server/testing/ports';
 import { createHome } from './run-cli.ts';
 
 const prefix = 'letterlock/';
@@ -24,7 +25,7 @@ export async function startDurableService() {
   const admin = createIdentity({ isSingleKey: true });
   const certificate = certify(admin, 'anna');
   const replicaKey = generateSigningKey();
-  const port = await freePort();
+  const port = await reservePort();
   const address = `https://127.0.0.1:${port}`;
   const { ca, certificate: clientCertificate, key: clientKey } = etcd.credentials!;
   const write = (name: string, text: string): string => {

@@ -65,11 +65,3 @@ export class Relay {
     });
   }
 }
-
-/** Returns a port that is currently unused. */
-export async function freePort(): Promise<number> {
-  const relay = await Relay.listen();
-  const { port } = relay;
-  relay.close();
-  return port;
-}

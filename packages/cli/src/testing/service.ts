@@ -3,10 +3,11 @@ import type { ChildProcess } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { createIdentity, type Identity } from '@letterlock/client';
 import { certificatePem, createSelfSignedCertificate } from '@letterlock/crypto';
+import { reservePort } from '@letterlock/server/testing/ports';
 import { writeKeyFile } from '../files/key-file.ts';
 import { KnownIdentitiesFile } from '../state/known-identities.ts';
 import { KnownServersFile } from '../state/known-servers.ts';
-import { freePort, Relay } from './relay.ts';
+import { Relay } from './relay.ts';
 import { createHome, startCli, type Home } from './run-cli.ts';
 
 export interface TestService extends AsyncDisposable {
@@ -29,7 +30,7 @@ export type PersonName = (typeof personNames)[number];
  */
 export async function startService(threshold = 1): Promise<TestService> {
   const relay = await Relay.listen();
-  relay.targetPort = await freePort();
+  relay.targetPort = await reservePort();
   const origin = `https://localhost:${relay.port}`;
   const people = Object.fromEntries(
     personNames.map((name) => [name, createIdentity({ name, isSingleKey: name === 'admin' || name === 'second' })]),

@@ -6,7 +6,6 @@
 import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { createServer, type AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { requestDelivery, decodeValues, readSecret, RpcClient, type Trust } from '@letterlock/agent/testing';
@@ -30,6 +29,7 @@ import {
 } from '@letterlock/crypto';
 import { canonicalize, decodeBase64url, type JcsObject, type WatchEvent } from '@letterlock/protocol';
 import { loadConfig, startServer, type RunningServer } from '@letterlock/server';
+import { reservePort } from '@letterlock/server/testing/ports';
 import { createFakeWorkloads } from '@letterlock/server/testing/workloads';
 import type { ClientOptions } from '../client-options.ts';
 import { LetterlockClient } from '../client.ts';
@@ -95,7 +95,7 @@ export class KeptBinding implements AsyncDisposable {
    */
   static async start(keepers: readonly Identity[], secrets: readonly string[] = ['db']): Promise<KeptBinding> {
     const ready = Promise.withResolvers<void>();
-    const world = new KeptBinding(keepers, await freePort(), ready.resolve);
+    const world = new KeptBinding(keepers, await reservePort(), ready.resolve);
     world.fake.bindings.put(
       liveBinding({
         namespace,
@@ -238,14 +238,4 @@ function toPem(der: string): string {
 function adminCertificate(key: SigningKey): string {
   const dates = { notBeforeSeconds: nowSeconds() - 60, notAfterSeconds: nowSeconds() + 3600 };
   return certificatePem(createSelfSignedCertificate({ key, commonName: 'admin', ...dates }));
-}
-
-async function freePort(): Promise<number> {
-  const server = createServer();
-  server.listen(0, '127.0.0.1');
-  await once(server, 'listening');
-  const { port } = server.address() as AddressInfo;
-  server.close();
-  await once(server, 'close');
-  return port;
 }

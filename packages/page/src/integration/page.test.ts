@@ -8,6 +8,7 @@ import { connectToPage, createGuestKeys, LinkVisit } from '@letterlock/client/gu
 import { startTestServer, type TestServer } from '@letterlock/client/testing';
 import { limits, parseLinkUrl, type Envelope, type VisitLinkResponse } from '@letterlock/protocol';
 import { buildHostedPage } from '@letterlock/server/page-files';
+import { reservePort } from '@letterlock/server/testing/ports';
 import type { Browser, BrowserContextOptions, Dialog, Page, Route } from 'playwright-core';
 import { bundleForBrowsers } from '../../../../tools/page/build-page.ts';
 import { createAccessibilityCheck, type AccessibilityCheck } from '../testing/accessibility.ts';
@@ -22,7 +23,7 @@ import {
   resetProfile,
   wake,
 } from '../testing/chromium.ts';
-import { findFreePort, startStaticHost, startTlsProxy } from '../testing/web-servers.ts';
+import { startStaticHost, startTlsProxy } from '../testing/web-servers.ts';
 
 const secret = 'correct horse battery staple';
 const guestRoute = '**/v1/guest';
@@ -577,7 +578,7 @@ describe('a link that cannot be used', () => {
 
 describe('hosting', () => {
   test('delivers a secret behind a proxy that terminates TLS', async () => {
-    const port = await findFreePort();
+    const port = await reservePort();
     using proxy = await startTlsProxy(port);
     const origin = `https://secrets.test:${proxy.port}`;
     await using service = await startTestServer({
@@ -591,7 +592,7 @@ describe('hosting', () => {
   });
 
   test('delivers a secret from a static host that sends no headers, and still enforces the policy', async () => {
-    const port = await findFreePort();
+    const port = await reservePort();
     const files = { ...buildHostedPage(`http://localhost:${port}`), 'outer.html': '<iframe src="./"></iframe>' };
     using host = await startStaticHost(files);
     const pageUrl = `http://127.0.0.1:${host.port}/letterlock/`;

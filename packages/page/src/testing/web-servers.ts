@@ -43,12 +43,6 @@ export function startTlsProxy(port: number): Promise<WebServer> {
   return listen(createHttpsServer({ cert: pem, key: pem }, relay));
 }
 
-/** Returns a port that is free at the moment. */
-export async function findFreePort(): Promise<number> {
-  using server = await listen(createServer());
-  return server.port;
-}
-
 async function listen(server: Server): Promise<WebServer> {
   await once(server.listen(0, '127.0.0.1'), 'listening');
   return {

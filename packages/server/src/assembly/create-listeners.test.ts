@@ -1,14 +1,14 @@
 import { expect, test } from '@jest/globals';
-import { freePort } from '../etcd/testing/etcd-server.ts';
 import { FakeApi } from '../kube/testing/fake-api.ts';
 import { createFakeWorkloads } from '../testing/fake-workloads.ts';
+import { reservePort } from '../testing/ports.ts';
 import { TestAgent } from '../testing/test-agent.ts';
 import { createIdentity, startTestServer } from '../testing/test-server.ts';
 
 test('a server that stops finishes its agents’ watches instead of cutting them off', async () => {
   const canEnrol = Promise.withResolvers<unknown>();
   const { flags, ports, token, trustDomain } = createFakeWorkloads({ unsealed: canEnrol.resolve });
-  const port = await freePort();
+  const port = await reservePort();
   const server = await startTestServer(
     { ...flags, kubernetes: 'in-cluster', 'kubernetes-pod': 'letterlock-server-0', 'listen-grpc': `127.0.0.1:${port}` },
     { workloadPorts: ports, kubernetesApi: new FakeApi() },

@@ -27,7 +27,7 @@ import {
   type SigningKey,
 } from '@letterlock/crypto';
 import { enrolResponse, labels, readClaims, typ } from '@letterlock/protocol';
-import { buildMilliseconds, EtcdServer, etcdProgram, freePort } from '../etcd/testing/etcd-server.ts';
+import { buildMilliseconds, EtcdServer, etcdProgram } from '../etcd/testing/etcd-server.ts';
 import { EtcdStore } from '../etcd/etcd-store.ts';
 import { createEtcdSettings } from '../testing/etcd-settings.ts';
 import { createFakeWorkloads } from '../testing/fake-workloads.ts';
@@ -50,6 +50,7 @@ import {
   type TestServer,
 } from '../testing/test-server.ts';
 import { InspectedServer } from '../testing/inspected-server.ts';
+import { reservePort } from '../testing/ports.ts';
 
 jest.setTimeout(180_000);
 beforeAll(() => void etcdProgram(), buildMilliseconds);
@@ -168,7 +169,7 @@ async function run({ isBarrierDisabled }: { readonly isBarrierDisabled: boolean 
   const admins = ['one', 'two', 'three'].map((name) => createAdmin(name));
   const kubernetes = createFakeWorkloads();
   const [keeper, keptWriter] = [createIdentity(), createIdentity()];
-  const agentsPort = await freePort();
+  const agentsPort = await reservePort();
   const replica = createIdentity();
   const replicaKey = join(folder, 'replica.key');
   writeFileSync(replicaKey, replica.sig.keyObject.export({ format: 'pem', type: 'pkcs8' }), { mode: 0o600 });

@@ -10,7 +10,7 @@ import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { liveBinding, reviewedPod } from '@letterlock/core/testing';
 import { generateSigningKey, importSealingKey, encryptEnvelope, signOperation, verifyKeyset } from '@letterlock/crypto';
 import { lifetimes } from '@letterlock/protocol';
-import { buildMilliseconds, EtcdServer, freePort } from '../etcd/testing/etcd-server.ts';
+import { buildMilliseconds, EtcdServer } from '../etcd/testing/etcd-server.ts';
 import { createEtcdSettings, type EtcdSettings } from '../testing/etcd-settings.ts';
 import { createFakeWorkloads } from '../testing/fake-workloads.ts';
 import { TestAgent, type AgentRequest } from '../testing/test-agent.ts';
@@ -27,6 +27,7 @@ import {
   type TestServer,
 } from '../testing/test-server.ts';
 import type { KubernetesServices } from '../session/kubernetes-ports.ts';
+import { reservePort } from '../testing/ports.ts';
 
 const golden = join(import.meta.dirname, 'golden/refusals.txt');
 const [writer, reader, stranger, agent] = [createIdentity(), createIdentity(), createIdentity(), createIdentity()];
@@ -139,7 +140,7 @@ function write(lines: readonly string[]): string {
 }
 
 test('each refusal returns the code and writes the audit records in the golden file', async () => {
-  const port = await freePort();
+  const port = await reservePort();
   using folder = mkdtempDisposableSync(join(tmpdir(), 'letterlock-refusals-'));
   const audit = join(folder.path, 'audit.jsonl');
   witness.tokens.set(writerToken, { facts: reviewedPod, audience: `letterlock-write:${trustDomain}` });

@@ -20,9 +20,10 @@ import {
 } from '@letterlock/crypto';
 import { encodeBase64url, releaseAnnotations } from '@letterlock/protocol';
 import { EtcdStore } from '../etcd/etcd-store.ts';
-import { buildMilliseconds, EtcdServer, freePort } from '../etcd/testing/etcd-server.ts';
+import { buildMilliseconds, EtcdServer } from '../etcd/testing/etcd-server.ts';
 import { createPeerClient } from '../grpc/peer-client.ts';
 import { createEtcdSettings, type EtcdSettings } from '../testing/etcd-settings.ts';
+import { reservePort } from '../testing/ports.ts';
 import { createServerPodsApi, type ServerPodsApi } from '../testing/server-pods-api.ts';
 import {
   applyAdminOperation,
@@ -47,7 +48,7 @@ beforeAll(async () => {
   etcd = await EtcdServer.start();
   settings = createEtcdSettings([etcd]);
   cluster = createServerPodsApi(...[0, 1, 2].map((ordinal) => serverPod(ordinal)));
-  ports = [await freePort(), await freePort(), await freePort()];
+  ports = [await reservePort(), await reservePort(), await reservePort()];
   await initialise(await start(0));
 }, buildMilliseconds);
 afterAll(async () => {

@@ -12,8 +12,9 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, jest, test } from '@jest/globals';
 import { generateSigningKey, randomIdentifier, readCertificate, signOperation } from '@letterlock/crypto';
 import { encodeBase64url } from '@letterlock/protocol';
-import { buildMilliseconds, EtcdServer, freePort } from '../etcd/testing/etcd-server.ts';
+import { buildMilliseconds, EtcdServer } from '../etcd/testing/etcd-server.ts';
 import { createEtcdSettings, type EtcdSettings } from '../testing/etcd-settings.ts';
+import { reservePort } from '../testing/ports.ts';
 import { TestClient } from '../testing/test-client.ts';
 import {
   acknowledgeShares,
@@ -165,7 +166,8 @@ beforeAll(async () => {
   folder = mkdtempSync(join(tmpdir(), 'letterlock-peers-'));
   etcd = await EtcdServer.start();
   settings = createEtcdSettings([etcd]);
-  for (const name of names) replicas.set(name, new Replica(await freePort(), await freePort(), await freePort()));
+  for (const name of names)
+    replicas.set(name, new Replica(await reservePort(), await reservePort(), await reservePort()));
   await start('a');
   await initialise();
 }, buildMilliseconds);

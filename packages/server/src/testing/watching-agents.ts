@@ -6,8 +6,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { buildLivePod, reviewedPod } from '@letterlock/core/testing/fake-cluster';
 import { generateSigningKey } from '@letterlock/crypto';
-import { freePort } from '../etcd/testing/etcd-server.ts';
 import type { FakeWorkloads } from './fake-workloads.ts';
+import { reservePort } from './ports.ts';
 import { TestAgent } from './test-agent.ts';
 import { createIdentity, type TestServer } from './test-server.ts';
 
@@ -19,7 +19,7 @@ export interface GrpcSettings extends Disposable {
 /** Returns the flags for a gRPC listener, which requires attestation settings even without other replicas. */
 export async function createGrpcSettings(): Promise<GrpcSettings> {
   const folder = mkdtempDisposableSync(join(tmpdir(), 'letterlock-replica-'));
-  const [key, keyFile, port] = [generateSigningKey('P-256'), join(folder.path, 'replica.key'), await freePort()];
+  const [key, keyFile, port] = [generateSigningKey('P-256'), join(folder.path, 'replica.key'), await reservePort()];
   writeFileSync(keyFile, key.keyObject.export({ format: 'pem', type: 'pkcs8' }), { mode: 0o600 });
   const flags = {
     'attest-static-key-file': keyFile,

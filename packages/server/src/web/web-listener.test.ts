@@ -8,7 +8,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { createSelfSignedCertificate, generateSigningKey } from '@letterlock/crypto';
 import { limits, routes } from '@letterlock/protocol';
-import { freePort } from '../etcd/testing/etcd-server.ts';
+import { reservePort } from '../testing/ports.ts';
 import { applyAdminOperation, nowSeconds, startTestServer, type TestServer } from '../testing/test-server.ts';
 import { StoreFaultInjector } from '../testing/troubled-store.ts';
 import { toTlsMaterial } from '../tls/tls-files.ts';
@@ -151,7 +151,7 @@ test.each([
 });
 
 test('a page that is hosted elsewhere is the only allowed origin, and each client of a proxy has its own limit', async () => {
-  const [port, Origin] = [await freePort(), 'https://static.example'];
+  const [port, Origin] = [await reservePort(), 'https://static.example'];
   await using running = await start({
     'listen-web': `127.0.0.1:${port}`,
     'web-page-url': `${Origin}/letterlock/`,

@@ -4,13 +4,13 @@ import { afterEach, beforeEach, expect, jest, test } from '@jest/globals';
 import { loadConfig } from '@letterlock/server/config';
 import { startServer, type RunningServer } from '@letterlock/server/main';
 import { buildMilliseconds, createEtcdSettings, EtcdServer } from '@letterlock/server/testing';
+import { reservePort } from '@letterlock/server/testing/ports';
 import { readConfigFile } from '../../config/config-file.ts';
 import { resolveSettings, type GlobalOptions } from '../../config/settings.ts';
 import { toExitReport } from '../../errors/exit-status.ts';
 import { buildProgram } from '../../program/build-program.ts';
 import { openLocalFiles, type Context } from '../../program/context.ts';
 import { Output } from '../../terminal/output.ts';
-import { freePort } from '../../testing/relay.ts';
 import { createHome, type Home } from '../../testing/run-cli.ts';
 import { explainStartFailure } from './server.ts';
 
@@ -20,7 +20,7 @@ let home: Home;
 let port: number;
 let server: RunningServer | undefined;
 beforeEach(async () => {
-  [home, port] = [createHome(), await freePort()];
+  [home, port] = [createHome(), await reservePort()];
 });
 afterEach(async () => {
   await server?.close();

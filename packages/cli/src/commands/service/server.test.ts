@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, describe, expect, jest, test } from '@jest/globals';
 import { once } from 'node:events';
 import { createServer, type AddressInfo } from 'node:net';
-import { freePort } from '../../testing/relay.ts';
+import { reservePort } from '@letterlock/server/testing/ports';
 import {
   finish,
   createHome,
@@ -29,7 +29,7 @@ const serve = (port: number): string =>
 
 describe('letterlock server', () => {
   test('prints its address and fingerprints, and exits with 0 after SIGTERM', async () => {
-    const port = await freePort();
+    const port = await reservePort();
     const child = startCli(splitCommandLine(serve(port)), { home });
     const exited = finish(child);
     await new Promise((resolve) => child.stderr?.once('data', resolve));
@@ -52,7 +52,7 @@ describe('letterlock server', () => {
     // The pipe is full before the server starts, and its reader only sleeps.
     const script = `{ head -c 65536 /dev/zero; "$@" & echo "server $!" >&2; wait $!; echo "status $?" >&2; } |
       { sleep 600 & echo "reader $!" >&2; wait; }`;
-    const command = [...splitCommandLine(serve(await freePort())), '--audit-sinks', 'stdout'];
+    const command = [...splitCommandLine(serve(await reservePort())), '--audit-sinks', 'stdout'];
     const shell = startProgram('bash', ['-c', script, 'bash', program, ...command], { home });
     let stderr = '';
     shell.stderr?.on('data', (chunk: Buffer) => (stderr += chunk.toString()));
@@ -72,7 +72,7 @@ describe('letterlock server', () => {
   });
 
   test('exits after SIGTERM even if its audit sink is unreachable', async () => {
-    const command = `${serve(await freePort())} --audit-sinks http://127.0.0.1:${await freePort()}/`;
+    const command = `${serve(await reservePort())} --audit-sinks http://127.0.0.1:${await reservePort()}/`;
     const child = startCli(splitCommandLine(command), { home });
     const exited = finish(child);
     await once(child.stderr!, 'data');
@@ -84,7 +84,7 @@ describe('letterlock server', () => {
   });
 
   test('exits after SIGTERM even if the disk of its log is full', async () => {
-    const command = splitCommandLine(serve(await freePort()));
+    const command = splitCommandLine(serve(await reservePort()));
     const child = startProgram('bash', ['-c', 'exec "$@" > /dev/full', 'bash', program, ...command], { home });
     const exited = finish(child);
     await once(child.stderr!, 'data');

@@ -4,21 +4,19 @@
  * @module
  */
 import { spawn, spawnSync, type ChildProcess } from 'node:child_process';
-import { randomInt } from 'node:crypto';
 import { once } from 'node:events';
 import { mkdtempSync, openSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { createServer, type AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { certificatePem, createSelfSignedCertificate, generateSigningKey } from '@letterlock/crypto';
+import { reservePort } from '../../testing/ports.ts';
 import { connectMember, type EtcdCredentials } from '../etcd-member.ts';
 
 const buildScript = new URL('../../../../../tools/etcd/build.sh', import.meta.url).pathname;
 /** The timeout for building etcd. The first build on a machine downloads about 60 modules. */
 export const buildMilliseconds = 420_000;
 const readyMilliseconds = 20_000;
-const [firstPort, lastPort] = [16_000, 32_000];
 
 /** Returns the path of the etcd binary, and builds it if necessary. */
 export function etcdProgram(): string {
@@ -118,7 +116,8 @@ export class EtcdServer {
   /** Starts a cluster whose members all trust the same client certificates. */
   static async startCluster(count: number, options: EtcdServerOptions = {}): Promise<readonly EtcdServer[]> {
     const ports: Ports[] = [];
-    for (let index = 0; index < count; index += 1) ports.push({ client: await freePort(), peer: await freePort() });
+    for (let index = 0; index < count; index += 1)
+      ports.push({ client: await reservePort(), peer: await reservePort() });
     const cluster = ports.map(({ peer }, index) => `m${index}=http://127.0.0.1:${peer}`).join(',');
     const certificates = options.isSecure === false ? undefined : createCertificates(options.clients ?? 1);
     const servers = ports.map((each, index) => new EtcdServer(`m${index}`, each, cluster, certificates, options));
@@ -260,26 +259,4 @@ function createCertificates(clients: number): Certificates {
 
 function trusted(clients: readonly EtcdCredentials[]): string {
   return clients.map(({ certificate }) => certificate).join('');
-}
-
-/**
- * Finds a free port below the ephemeral range, so that no outgoing connection can take it before the server starts or
- * while it restarts.
- */
-export async function freePort(): Promise<number> {
-  for (;;) {
-    const server = createServer();
-    const listening = once(server, 'listening');
-    server.listen(randomInt(firstPort, lastPort), '127.0.0.1');
-    try {
-      await listening;
-    } catch (error) {
-      if ((error as NodeJS.ErrnoException).code === 'EADDRINUSE') continue;
-      throw error;
-    }
-    const { port } = server.address() as AddressInfo;
-    server.close();
-    await once(server, 'close');
-    return port;
-  }
 }

@@ -5,7 +5,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { EtcdPeer, EtcdPermit, EtcdPod } from '@letterlock/protocol';
-import { freePort } from './etcd-server.ts';
+import { reservePort } from '../../testing/ports.ts';
 
 /** The number of bytes of the log that a kubelet copies into a termination message. */
 const messageBytes = 2048;
@@ -29,7 +29,7 @@ export class PermittedMember implements EtcdPeer {
   }
 
   static async create(program: string, name: string): Promise<PermittedMember> {
-    return new PermittedMember(program, name, await freePort(), await freePort());
+    return new PermittedMember(program, name, await reservePort(), await reservePort());
   }
 
   get isRunning(): boolean {
@@ -51,7 +51,8 @@ export class PermittedMember implements EtcdPeer {
       `--initial-advertise-peer-urls=${this.peerUrl}`,
       `--initial-cluster=${permit?.members ?? '$(PERMITTED_MEMBERS)'}`,
       '--heartbeat-interval=50',
-      '--election-timeout=500',
+      // A shorter timeout lets a member that a busy machine has stalled start an election.
+      '--election-timeout=1000',
     ];
     const env = permit && {
       ETCD_INITIAL_CLUSTER_STATE: permit.state,
