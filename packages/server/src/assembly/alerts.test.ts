@@ -33,7 +33,7 @@ import { createGrpcSettings, enrolPod } from '../testing/watching-agents.ts';
 jest.setTimeout(120_000);
 
 /** The alerts that are too slow or too costly to trigger in a test. Their metric names and labels are still checked. */
-const notSeen = ['LetterlockAuditBlocked', 'LetterlockAuditSinkSlow', 'LetterlockCaUnusable', 'EtcdSlowDisk'];
+const notSeen = ['LetterlockAuditBlocked', 'LetterlockAuditSinkSlow', 'EtcdSlowDisk'];
 /** The tests of the unsealer, in the package `cli`, trigger these alerts and check the unsealer's own metrics. */
 const ofUnsealers = ['LetterlockUnsealerAbsent', 'LetterlockUnsealerHolding', 'LetterlockUnsealerBlocked'];
 const quotaBackendBytes = 33_554_432;
@@ -323,6 +323,28 @@ describe('the alerts fire for', () => {
     later = 3600;
     await scrapes.takeWhen(targets, /letterlock_clock_in_doubt 1\n/);
     expect(listFiring(scrapes)).toContain('LetterlockClockInDoubt');
+  });
+
+  test('an expired workload CA that the server cannot extend', async () => {
+    let later = 0;
+    const clock = {
+      nowSeconds: () => systemClock.nowSeconds() + later,
+      monotonicSeconds: () => systemClock.monotonicSeconds(),
+    };
+    const unsealed = Promise.withResolvers<unknown>();
+    const { flags, ports } = createFakeWorkloads({ unsealed: unsealed.resolve });
+    const store = new StoreFaultInjector();
+    const server = await start(flags, { clock, workloadPorts: ports, decorateStore: store.wrap });
+    await unsealed.promise;
+    const targets = { letterlock: server.healthOrigin };
+    const scrapes = new Scrapes(program);
+    await scrapes.take(targets);
+    expect(listFiring(scrapes)).not.toContain('LetterlockCaUnusable');
+    store.transactionsFail = 'store_full';
+    later = 10 * 365 * 86_400;
+    await scrapes.takeWhen(targets, /letterlock_unready\{reason="ca_unusable"\} 1\n/);
+    expect(listFiring(scrapes)).toContain('LetterlockCaUnusable');
+    store.transactionsFail = undefined;
   });
 
   test('a second key for one start of an agent', async () => {
