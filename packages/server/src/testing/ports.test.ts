@@ -1,5 +1,5 @@
 import { once } from 'node:events';
-import { createServer } from 'node:net';
+import { createServer, type AddressInfo } from 'node:net';
 import { expect, test } from '@jest/globals';
 import { reservePort } from './ports.ts';
 
@@ -21,7 +21,7 @@ test('a port is not reserved twice, even though nothing listens on it', async ()
 test('a port on which another server listens is not reserved', async () => {
   await using server = createServer();
   await once(server.listen(0, '127.0.0.1'), 'listening');
-  const { port } = server.address();
+  const { port } = server.address() as AddressInfo;
 
   await expect(reservePort({ first: port, last: port })).rejects.toThrow('is reserved or in use');
 });
