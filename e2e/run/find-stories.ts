@@ -16,19 +16,24 @@ export function listStories(root: string): string[] {
 
 /**
  * Loads the named stories, in the given order.
+ * @param filesLeftOut - The files not to load, each named like `04-durable/05-force`.
  * @throws Error if one of their numbered files exports no steps.
  */
-export async function loadStories(root: string, names: readonly string[]): Promise<Story[]> {
+export async function loadStories(
+  root: string,
+  names: readonly string[],
+  filesLeftOut: readonly string[] = [],
+): Promise<Story[]> {
   const stories: Story[] = [];
-  for (const name of names) stories.push(await loadStory(join(root, name), name));
+  for (const name of names) stories.push(await loadStory(join(root, name), name, filesLeftOut));
   return stories;
 }
 
-async function loadStory(folder: string, name: string): Promise<Story> {
+async function loadStory(folder: string, name: string, filesLeftOut: readonly string[]): Promise<Story> {
   const files: StoryFile[] = [];
   for (const file of readdirSync(folder).toSorted()) {
     const short = numbered.exec(file)?.[1];
-    if (short === undefined) continue;
+    if (short === undefined || filesLeftOut.includes(`${name}/${short}`)) continue;
     const { steps } = (await import(join(folder, file))) as { readonly steps?: readonly Step[] };
     if (steps === undefined || steps.length === 0) throw new Error(`Cannot run ${name}/${file}: it exports no steps`);
     files.push({ name: short, steps });

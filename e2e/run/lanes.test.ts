@@ -1,8 +1,8 @@
-import { readdirSync, readFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from '@jest/globals';
 import { listStories } from './find-stories.ts';
-import { lanes, selectLanes, storiesOutsideCi } from './lanes.ts';
+import { filesOutsideCi, lanes, selectLanes, storiesOutsideCi } from './lanes.ts';
 
 const root = join(import.meta.dirname, '..');
 const allStories = listStories(root);
@@ -52,6 +52,13 @@ describe('storiesOutsideCi', () => {
       expect(storiesOutsideCi).not.toContain(story);
     },
   );
+});
+
+describe('filesOutsideCi', () => {
+  test.each(filesOutsideCi)('names %s, which is a file of a story that CI runs', (file) => {
+    expect(existsSync(join(root, `${file}.test.ts`))).toBe(true);
+    expect(storiesOutsideCi).not.toContain(file.split('/')[0]);
+  });
 });
 
 describe('selectLanes()', () => {

@@ -1,5 +1,5 @@
 /**
- * Assigns each story to a cluster, and lists the stories that CI leaves out.
+ * Assigns each story to a cluster, and lists the stories and files that CI leaves out.
  *
  * A cluster holds one installation of Letterlock, and stories spend most of their time waiting for it. Several clusters
  * therefore run side by side. A lane is one of these clusters with the stories that run on it, one after the other.
@@ -81,6 +81,7 @@ export const storiesOutsideCi: readonly string[] = [
   '04-external',
   '06-lifetimes',
   '07-outages',
+  '09-attestation',
   '10-guides',
   '11-neighbours',
   '12-nodes',
@@ -104,6 +105,9 @@ export const storiesOutsideCi: readonly string[] = [
   '29-expired-ca',
   '30-links',
 ];
+
+/** The files that CI leaves out of the stories that it runs. No later file of a story may depend on one of them. */
+export const filesOutsideCi: readonly string[] = ['04-durable/05-force', '08-lifecycle/02-gitops'];
 
 /** Returns the lanes with only the chosen stories, and leaves out lanes that become empty. */
 export function selectLanes(isChosen: (story: string) => boolean): readonly Lane[] {

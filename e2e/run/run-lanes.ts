@@ -17,6 +17,7 @@ import { addTallies, type Tally } from './run-stories.ts';
 export interface LaneJob {
   readonly cluster: Cluster;
   readonly stories: readonly string[];
+  readonly filesLeftOut: readonly string[];
   readonly builtImages: BuiltImages;
 }
 
@@ -26,7 +27,7 @@ type Print = (line: string) => void;
  * Runs the lanes, and prints their lines as they arrive, prefixed with the lane's name. A lane that fails does not stop
  * the others.
  */
-export async function runLanes(lanes: readonly Lane[], print: Print): Promise<Tally> {
+export async function runLanes(lanes: readonly Lane[], filesLeftOut: readonly string[], print: Print): Promise<Tally> {
   // Everything that the lanes share is built first, so that no two of them write the same files.
   prepareMachine();
   await buildPrograms();
@@ -36,16 +37,23 @@ export async function runLanes(lanes: readonly Lane[], print: Print): Promise<Ta
   endClustersOnInterrupt(clusterNames);
   const width = Math.max(...lanes.map(({ name }) => name.length));
   const runs = lanes.map((lane, index) =>
-    runLane(lane, clusterNames[index]!, builtImages, (line) => print(`${lane.name.padEnd(width)} | ${line}`)),
+    runLane(lane, clusterNames[index]!, { filesLeftOut, builtImages }, (line) =>
+      print(`${lane.name.padEnd(width)} | ${line}`),
+    ),
   );
   return addTallies(await Promise.all(runs));
 }
 
-async function runLane(lane: Lane, clusterName: string, builtImages: BuiltImages, print: Print): Promise<Tally> {
+async function runLane(
+  lane: Lane,
+  clusterName: string,
+  shared: Pick<LaneJob, 'filesLeftOut' | 'builtImages'>,
+  print: Print,
+): Promise<Tally> {
   const started = Date.now();
   try {
     const cluster = await bootCluster({ name: clusterName, nodeCount: lane.nodeCount });
-    const job: LaneJob = { cluster, stories: lane.stories, builtImages };
+    const job: LaneJob = { cluster, stories: lane.stories, ...shared };
     return await runForTally(join(import.meta.dirname, 'lane-main.ts'), JSON.stringify(job), print);
   } catch (error) {
     print(`not ok - ${(error as Error).message}`);

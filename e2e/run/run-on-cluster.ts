@@ -5,12 +5,20 @@ import { loadStories } from './find-stories.ts';
 import { runStories, type Tally } from './run-stories.ts';
 import type { World } from './world.ts';
 
-/**
- * Loads the named stories and runs them in the given order.
- * @param row - Runs only the table rows whose title contains this text, with the steps that they need.
- */
-export async function runOnCluster(world: World, names: readonly string[], row?: string): Promise<Tally> {
-  const stories = await loadStories(join(import.meta.dirname, '..'), names);
+export interface StoryFilter {
+  /** The files not to run, each named like `04-durable/05-force`. */
+  readonly filesLeftOut: readonly string[];
+  /** Runs only the table rows whose title contains this text, with the steps that they need. */
+  readonly row?: string | undefined;
+}
+
+/** Loads the named stories and runs them in the given order. */
+export async function runOnCluster(
+  world: World,
+  names: readonly string[],
+  { filesLeftOut, row }: StoryFilter,
+): Promise<Tally> {
+  const stories = await loadStories(join(import.meta.dirname, '..'), names, filesLeftOut);
   const begin = (): void => world.emptyFolder();
   return runStories(stories, { world, print: world.print, begin, diagnose, now: Date.now, row });
 }

@@ -151,7 +151,7 @@ describe('formatSummary()', () => {
 });
 
 describe('listStories() and loadStories()', () => {
-  test('find numbered files in order, and leave out other folders', async () => {
+  test('find numbered files in order, and leave out other folders and excluded files', async () => {
     const root = mkdtempSync(join(tmpdir(), 'letterlock-stories-'));
     try {
       const write = (folder: string, file: string): void => {
@@ -169,6 +169,8 @@ describe('listStories() and loadStories()', () => {
         ['01-a', ['01-z', '02-y']],
         ['02-b', ['01-x']],
       ]);
+      const [shortened] = await loadStories(root, ['01-a'], ['01-a/02-y', '02-b/01-z']);
+      expect(shortened!.files.map(({ name }) => name)).toEqual(['01-z']);
     } finally {
       rmSync(root, { recursive: true, force: true });
     }
