@@ -30,7 +30,7 @@ function writeNode(version: string, beforeCreating = ''): void {
     'bin/node',
     `#!/bin/sh
     case $1:$2 in
-      --version:) echo ${version} ;;
+      --version:) echo >>"${path('version-checks')}"; echo ${version} ;;
       --:*create-main.cjs)
         echo >>"${path('attempts')}"; cat; echo noise; echo noise >&2; ${beforeCreating}
         file=$3; shift 4; echo 'snapshot of ${version}' >"$file"; echo "20 $*" >"$file.record"
@@ -102,13 +102,34 @@ test('creates a snapshot in a private folder on the first run, and reuses it', (
   expect(countAttempts()).toBe(1);
 });
 
+test('asks Node for its version only until a snapshot exists', () => {
+  expect([start(), start()]).not.toContain(undefined);
+  expect(fs.readFileSync(path('version-checks'))).toHaveLength(1);
+});
+
+test('refuses a Node that is too old, even if it replaced one that has a snapshot', () => {
+  start();
+  writeNode('v25.9.0');
+  replaceWithCopy('bin/node');
+  const { status, stderr } = spawnSync(path(launcher), ['status'], { encoding: 'utf8', env: createEnvironment() });
+  expect({ status, stderr }).toEqual({ status: 7, stderr: expect.stringContaining('Node is v25.9.0') });
+  expect(countAttempts()).toBe(1);
+});
+
 test('stores the snapshot below XDG_CACHE_HOME only if that path is absolute', () => {
   expect(dirname(start({ XDG_CACHE_HOME: path('cache') })!)).toBe(path('cache/letterlock/snapshots'));
   expect(dirname(start({ XDG_CACHE_HOME: 'cache' })!)).toBe(path(snapshots));
 });
 
 test.each([
-  { name: 'Node has another version', change: () => writeNode('v26.2.0') },
+  {
+    name: 'Node has another version',
+    change: (file: string) => {
+      // Two writes within one tick of the kernel's clock would get the same modification time.
+      setModified(file, 1);
+      writeNode('v26.2.0');
+    },
+  },
   { name: 'Node is another build of the same version', change: () => writeNode('v26.1.0', ': longer') },
   { name: 'Node was replaced by a file of the same size', change: () => replaceWithCopy('bin/node') },
   { name: 'Node was overwritten', change: (file: string) => overwriteAfter(file, 'bin/node') },

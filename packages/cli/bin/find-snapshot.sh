@@ -6,12 +6,14 @@
 # would make Node reject the code cache of its built-in modules, but a snapshot has a code cache of its own.
 letterlock_tuning='--no-sparkplug --no-maglev --min-semi-space-size=4 --v8-pool-size=1'
 
-# find_snapshot NODE VERSION OPTIONS PROGRAM CACHE ARGUMENT…
+# find_snapshot NODE CHECK OPTIONS PROGRAM CACHE ARGUMENT…
 # Sets letterlock_snapshot to the path of a usable snapshot, or fails if the program must start without one. PROGRAM
 # is the folder that contains lib/ and snapshot/. Snapshots are stored in CACHE/snapshots. The caller discards errors,
 # and on success it must `exec` Node, because the start marker has this process's id.
+# The command `CHECK NODE` must succeed if that Node is recent enough. It runs only before a snapshot is created,
+# because asking Node for its version is the slowest step of the launcher. A current snapshot proves that Node passed.
 find_snapshot() {
-  letterlock_node=$1 letterlock_version=$2 letterlock_flags="$3 $letterlock_tuning" letterlock_program=$4
+  letterlock_node=$1 letterlock_check=$2 letterlock_flags="$3 $letterlock_tuning" letterlock_program=$4
   letterlock_folder=$5
   shift 5
   # A server loads most of its code from disk anyway, and needs the compilers that the tuning turns off.
@@ -20,9 +22,9 @@ find_snapshot() {
 
   # One file can hold Node for two architectures, as on macOS.
   identify_file "$letterlock_node"
-  letterlock_snapshot=$letterlock_folder/snapshots/$letterlock_id-$letterlock_version-$(uname -m)-$letterlock_file
+  letterlock_snapshot=$letterlock_folder/snapshots/$letterlock_id-$(uname -m)-$letterlock_file
   discard_refused_snapshot
-  is_snapshot_current || create_snapshot || return 1
+  is_snapshot_current || { "$letterlock_check" "$letterlock_node" && create_snapshot; } || return 1
   # The program removes this start marker once Node has loaded the snapshot. Unlike `:`, `true` does not exit the shell
   # if the folder is read-only.
   true >"$letterlock_snapshot.start-$$"
