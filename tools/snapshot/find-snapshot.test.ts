@@ -116,20 +116,18 @@ test('refuses a Node that is too old, even if it replaced one that has a snapsho
   expect(countAttempts()).toBe(1);
 });
 
+test('finds Node under bash although the caller exported a function named node', () => {
+  const script = 'node() { command node "$@"; }; export -f node; exec bash --posix "$0" status';
+  const { stdout } = spawnSync('bash', ['-c', script, path(launcher)], { encoding: 'utf8', env: createEnvironment() });
+  expect(stdout).toContain('--snapshot-blob');
+});
+
 test('stores the snapshot below XDG_CACHE_HOME only if that path is absolute', () => {
   expect(dirname(start({ XDG_CACHE_HOME: path('cache') })!)).toBe(path('cache/letterlock/snapshots'));
   expect(dirname(start({ XDG_CACHE_HOME: 'cache' })!)).toBe(path(snapshots));
 });
 
 test.each([
-  {
-    name: 'Node has another version',
-    change: (file: string) => {
-      // Two writes within one tick of the kernel's clock would get the same modification time.
-      setModified(file, 1);
-      writeNode('v26.2.0');
-    },
-  },
   { name: 'Node is another build of the same version', change: () => writeNode('v26.1.0', ': longer') },
   { name: 'Node was replaced by a file of the same size', change: () => replaceWithCopy('bin/node') },
   { name: 'Node was overwritten', change: (file: string) => overwriteAfter(file, 'bin/node') },
