@@ -8,6 +8,7 @@ import { flushCompileCache } from 'node:module';
 import { constants } from 'node:os';
 import { join } from 'node:path';
 import { setImmediate } from 'node:timers/promises';
+import { getCACertificates } from 'node:tls';
 import type { Context } from '../program/context.ts';
 import { createUsageError, type CommandError } from '../errors/exit-status.ts';
 import { formatSafeName } from '../errors/displayable-values.ts';
@@ -32,6 +33,7 @@ export async function startProgram(context: Context, caller: Caller, program: Pr
       'This version of Node has no node:ffi module, so the program does not inherit ignored signals or extra file descriptors; upgrade Node, or use the single executable.',
     );
   }
+  waitForCaFiles();
   // No exit handlers run when the process is replaced, so flush the compile cache and standard error now.
   flushCompileCache();
   if (process.stderr.writableLength > 0) await new Promise((resolve) => process.stderr.write('', resolve));
@@ -46,6 +48,15 @@ export async function startProgram(context: Context, caller: Caller, program: Pr
       ? executeWithoutLibc(program)
       : caller.execute(program.command, program.environment, program.descriptors);
   throw explainFailure(program.command[0]!.toString(), error);
+}
+
+/**
+ * Blocks until Node has read and closed its files of CA certificates, such as the one in `NODE_EXTRA_CA_CERTS`. Node
+ * reads them on a background thread, and OpenSSL opens them without close-on-exec, so the user's program would inherit
+ * a file that is still open. Setting that flag here would miss a file that the thread opens a moment later.
+ */
+function waitForCaFiles(): void {
+  getCACertificates('default');
 }
 
 /**

@@ -9,6 +9,7 @@ import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync
 import { dirname, join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { rootCertificates } from 'node:tls';
 import { finish } from './run-cli.ts';
 
 /**
@@ -148,6 +149,19 @@ export function testLikeEnv(getSubject: () => Subject): void {
     expect(await observe([getSubject().command, 'run', '--quiet', '--secret', 'team-a/greeting', '--'])).toEqual(
       expected,
     );
+  });
+
+  test.each([
+    'NODE_EXTRA_CA_CERTS=many.pem',
+    'NODE_EXTRA_CA_CERTS= NODE_USE_SYSTEM_CA=1 SSL_CERT_DIR=absent SSL_CERT_FILE=many.pem',
+  ])('does not give the program the CA file that Node reads in the background with %s', async (variables) => {
+    const { command, folder } = getSubject();
+    // The file is so large that Node is still reading it when Letterlock has received the secret.
+    writeFileSync(join(folder, 'many.pem'), `${rootCertificates.join('\n')}\n`.repeat(100));
+    const script = `${variables} "$@" sh -c 'ls -l /proc/$$/fd; true'`;
+    const { stdout } = await finish(start(script, [command, 'run', '--secret', 'team-a/greeting', '--']));
+    expect(stdout).toContain(' 1 -> ');
+    expect(stdout).not.toContain('many.pem');
   });
 
   test('does not load the code that NODE_OPTIONS or an argument of the program names', async () => {
