@@ -6,6 +6,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isProblemError } from '@letterlock/protocol';
 import { BindingKeeper, type BindingKeeperOptions } from './binding-keeper.ts';
+import { createNotListedError } from './keeper-binding-reader.ts';
 
 /** Whether the keeper is serving a binding's pods (`keeping`), or cannot do so because of `error` (`waiting`). */
 export type BindingState = { readonly event: 'keeping' } | { readonly event: 'waiting'; readonly error: unknown };
@@ -42,7 +43,9 @@ export async function keepBinding({ register, onPolled, ...options }: KeepBindin
       // Register again, because a transient (in-memory) service forgets its registered identities when it restarts.
       if (isProblemError(error) && error.code === 'bad_proof') isRegistered = false;
       failures += 1;
-      onPolled({ event: 'waiting', error });
+      // The service's own error suggests a grant, but only the binding can make a key a keeper.
+      const isUnlisted = isProblemError(error) && error.code === 'denied';
+      onPolled({ event: 'waiting', error: isUnlisted ? createNotListedError(options.place, options.keeperId) : error });
     }
     const pause = Math.min(pollMilliseconds * 2 ** failures, maxPauseMilliseconds);
     await sleep(pause, undefined, { signal }).catch(() => undefined);

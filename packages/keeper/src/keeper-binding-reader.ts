@@ -64,6 +64,6 @@ export function createNotListedError({ namespace, binding }: BindingPlace, keepe
   return new KeeperError(
     'denied',
     `Cannot keep ${namespace}/${binding}: it does not list this key`,
-    `the SecretBinding must have keyHeldBy: Pod, and its spec.keepers must have {name: …, thumbprint: ${keeperId}}`,
+    `the SecretBinding must exist and have keyHeldBy: Pod, and its spec.keepers must have {name: …, thumbprint: ${keeperId}}`,
   );
 }

@@ -36,13 +36,24 @@ export async function buildNextKeyset(
   connected: Connected,
   name: string | undefined,
 ): Promise<string> {
-  const { client, identity } = connected;
+  return buildKeysetAfter(context, connected, await fetchRegisteredKeyset(context, connected), name);
+}
+
+/**
+ * Does the work of `buildNextKeyset` for a caller that has already asked the service.
+ * @param registered - The keyset that the service has, or undefined if it has none.
+ */
+export async function buildKeysetAfter(
+  context: Context,
+  { client, identity }: Connected,
+  registered: Awaited<ReturnType<typeof fetchRegisteredKeyset>>,
+  name: string | undefined,
+): Promise<string> {
   const seen = context.knownIdentities.findKeyset(identity.id);
   // If the service has lost the keyset, continue numbering from the last keyset that this machine has seen. Each new
   // keyset of an identity has a higher sequence number, and other users reject a number lower than one that they have
   // seen.
-  const latest =
-    (await fetchRegisteredKeyset(context, connected)) ?? (seen === undefined ? undefined : verifyKeyset(seen.keyset));
+  const latest = registered ?? (seen === undefined ? undefined : verifyKeyset(seen.keyset));
   const isSame = latest?.enc.thumbprint === identity.openingKeys[0].thumbprint && (name ?? latest.name) === latest.name;
   if (latest !== undefined && isSame) return latest.jws;
   if (latest !== undefined) warnOfOtherCopy(context, identity, latest);

@@ -1,9 +1,10 @@
 /** Parses the names of SecretBindings on the command line, and registers an identity that a binding lists. @module */
 import type { BindingPlace, BindingSecretName } from '@letterlock/client';
+import { isProblemError } from '@letterlock/protocol';
 import type { Connected } from '../connection/connect.ts';
 import type { Context } from '../program/context.ts';
 import { createUsageError } from '../errors/exit-status.ts';
-import { buildNextKeyset, fetchRegisteredKeyset } from '../identities/next-keyset.ts';
+import { buildKeysetAfter, fetchRegisteredKeyset } from '../identities/next-keyset.ts';
 import { isDnsLabel, resolveNamespace, type NamespaceChoice } from '../kubernetes/namespace.ts';
 
 export { isDnsLabel };
@@ -70,8 +71,14 @@ export async function registerByBinding(
   connected: Connected,
   { namespace: ns, binding: name }: BindingPlace,
 ): Promise<void> {
-  if ((await fetchRegisteredKeyset(context, connected)) !== undefined) return;
-  const keyset = await buildNextKeyset(context, connected, undefined);
+  const registered = await fetchRegisteredKeyset(context, connected).catch((error: unknown) => {
+    // After many requests with an unknown key, the service reports `rate` instead of `bad_proof`. It still accepts a
+    // valid registration, so a keeper that has waited for its binding need not wait for the limit too.
+    if (isProblemError(error) && error.code === 'rate') return undefined;
+    throw error;
+  });
+  if (registered !== undefined) return;
+  const keyset = await buildKeysetAfter(context, connected, undefined, undefined);
   await connected.client.register({ keyset, evidence: { t: 'binding', ns, name }, signal: context.signal });
 }
 

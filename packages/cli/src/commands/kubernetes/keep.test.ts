@@ -12,7 +12,7 @@ import { signRelease } from '@letterlock/crypto';
 import { formatPins } from '@letterlock/keeper';
 import { FakeApiServer, testPins } from '@letterlock/keeper/testing';
 import { startHttpsApiServer } from '@letterlock/keeper/testing/https-api-server';
-import { releaseAnnotations } from '@letterlock/protocol';
+import { failedProofsPerMinute, releaseAnnotations } from '@letterlock/protocol';
 import { writeKeyFile } from '../../files/key-file.ts';
 import { createHome, runCli, startCli, splitCommandLine, type Home } from '../../testing/run-cli.ts';
 
@@ -198,6 +198,25 @@ describe('letterlock keep', () => {
       expect(await nextLine(/keeps it/)).toContain('shop/orders-db');
       expect(await nextNote(/Warning/)).toContain('a compromised service can read them');
     }
+  });
+
+  test('names spec.keepers until the binding lists its key, and then starts although it was often refused', async () => {
+    await using service = await KeptBinding.start([]);
+    const address = service.server.origin.replace('127.0.0.1', 'localhost');
+    const variables = { LETTERLOCK_ADDRESS: address, LETTERLOCK_TRUST: service.server.fingerprint! };
+    // Use up the address's limit on failed proofs, as a keeper does that waits a minute for its binding.
+    const stranger = service.client(createIdentity());
+    for (let count = 0; count < failedProofsPerMinute; count += 1)
+      await expect(stranger.fetchKeyset(keeper.id)).rejects.toMatchObject({ code: 'bad_proof' });
+    const { nextLine } = start(`${keep} --without-cluster`, variables);
+    expect(await nextLine()).toMatch(new RegExp(`waits: .* does not list this key.*spec\\.keepers.*${keeper.id}`));
+
+    const { bindings } = service.fake;
+    bindings.put({ ...bindings.findBinding(namespace, name)!, holders: [{ name: 'keeper', thumbprint: keeper.id }] });
+    expect(await nextLine()).toContain('keeps it');
+
+    bindings.put({ ...bindings.findBinding(namespace, name)!, holders: [] });
+    expect(await nextLine()).toMatch(/waits: .* does not list this key/);
   });
 
   test('trusts no image if the installed chart lists none', async () => {
