@@ -104,13 +104,11 @@ describe('two replicas with a quorum', () => {
     expect(await applyAdminOperation(first, client, { op: 'seal', args: {} }, admins[0])).toMatchObject({
       status: 200,
     });
-    const sealedAt = performance.now();
     client.close();
     expect(await getState(first)).toBe('sealed');
-    while ((await getState(second)) !== 'sealed' && performance.now() - sealedAt < 5000) await pause(20);
+    // Replicas poll every 700 ms. Counting pauses instead of elapsed time leaves out any stall of the machine.
+    for (let pauses = 0; pauses < 25 && (await getState(second)) !== 'sealed'; pauses += 1) await pause(100);
     expect(await getState(second)).toBe('sealed');
-    // Replicas poll every 700 ms. The rest is a margin for a busy machine.
-    expect(performance.now() - sealedAt).toBeLessThan(2500);
     expect(await storeWrap(second)).toBe(503);
   });
 

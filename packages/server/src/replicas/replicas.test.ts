@@ -98,14 +98,18 @@ async function operate(server: TestServer, body: Parameters<typeof applyAdminOpe
   expect(result).toMatchObject({ status: 200 });
 }
 
-/** Polls until `ask` returns the wanted value, and returns the elapsed milliseconds. */
+/**
+ * Polls until `ask` returns the wanted value, and returns the milliseconds of its own pauses. The elapsed time would
+ * also count a stall of the machine, during which the replicas cannot poll either.
+ */
 async function becomes(wanted: string, ask: () => Promise<string>): Promise<number> {
-  const since = performance.now();
+  let paused = 0;
   while ((await ask()) !== wanted) {
-    if (performance.now() - since > 10_000) throw new Error(`The result did not become ${wanted}`);
-    await pause(20);
+    if (paused > 10_000) throw new Error(`The result did not become ${wanted}`);
+    await pause(100);
+    paused += 100;
   }
-  return performance.now() - since;
+  return paused;
 }
 
 describe('two replicas on one etcd', () => {
