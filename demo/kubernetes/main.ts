@@ -5,6 +5,7 @@
  */
 import { copyFileSync, cpSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { waitForDoctor } from '../../e2e/run/doctor.ts';
 import { withWorld } from '../../e2e/run/open-world.ts';
 import type { World } from '../../e2e/run/world.ts';
 import { printChapter, printDetail, confirm, print } from '../stage.ts';
@@ -75,7 +76,9 @@ async function install(world: World): Promise<void> {
     },
   );
   await world.eventually('the webhook configuration did not receive its CA bundle', () => isInjecting(world));
-  platform.type('kubectl letterlock doctor', { seconds: 100 });
+  if (platform.type('kubectl letterlock doctor', { seconds: 100, expect: 'any' }).status === 0) return;
+  const { status } = await waitForDoctor(world, (outcome) => outcome.status === 0);
+  confirm(status === 0, 'the checks passed when they were repeated');
 }
 
 function isInjecting(world: World): boolean {

@@ -48,7 +48,7 @@ const attachToAgent: Attempt['run'] = (world) => {
 const create =
   (object: (image: string) => object, ...words: readonly string[]): Attempt['run'] =>
   (world, image) =>
-    world.tryKubectl(['create', '-f', '-', dryRun, ...words], { input: JSON.stringify(object(image)) });
+    world.trySubmit(['create', '-f', '-', dryRun, ...words], JSON.stringify(object(image)));
 const patch = (pod: string, subresource: string, change: object): Attempt['run'] =>
   kubectl(
     pod === server ? serviceNamespace : shop,

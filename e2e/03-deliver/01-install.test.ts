@@ -1,4 +1,5 @@
 /** Installs the chart with only its required values: the admins' certificates and the images. @module */
+import { waitForDoctor } from '../run/doctor.ts';
 import { installSteps } from '../run/install-steps.ts';
 import { prepareRequiredValues, namespaceObject } from '../run/installation.ts';
 import type { Step } from '../run/story.ts';
@@ -8,9 +9,8 @@ export const steps: readonly Step[] = [
   ...installSteps(serviceNamespace, prepareRequiredValues),
   {
     title: 'doctor warns when agent.image.digest is not set',
-    run(world) {
-      const { stdout } = world.tryKubectl('letterlock doctor');
-      if (!stdout.includes('agent.image.digest is empty')) throw new Error(stdout);
+    async run(world) {
+      await waitForDoctor(world, ({ stdout }) => stdout.includes('agent.image.digest is empty'));
     },
   },
   {

@@ -14,7 +14,7 @@ const sh = (world: World, container: string, script: string): string =>
 /** Checks that a pod with these annotations is rejected with a message that contains every fragment. */
 async function assertPodRejected(world: World, annotations: object, ...fragments: readonly string[]): Promise<void> {
   const pod = twoContainerPod(await world.image('app'), 'refused', annotations);
-  const { status, stderr } = world.tryKubectl('create -f -', { input: JSON.stringify(pod) });
+  const { status, stderr } = world.trySubmit('create -f -', JSON.stringify(pod));
   if (status === 0) throw new Error('The pod was accepted');
   for (const fragment of fragments) if (!stderr.includes(fragment)) throw new Error(`Expected ${fragment}: ${stderr}`);
 }

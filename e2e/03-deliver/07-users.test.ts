@@ -75,7 +75,7 @@ export const steps: readonly Step[] = [
         spec: podSpec('x', 'site'),
       };
       return world.eventually('the pod was not rejected with file_for_nobody', () => {
-        const { status, stderr } = world.tryKubectl('create --dry-run=server -f -', { input: JSON.stringify(pod) });
+        const { status, stderr } = world.trySubmit('create --dry-run=server -f -', JSON.stringify(pod));
         return status !== 0 && stderr.includes('file_for_nobody') && stderr.includes('letterlock.dev/run-as-user');
       });
     },

@@ -1,4 +1,5 @@
 /** Checks that a durable installation accepts writes and delivers secrets to pods, as a transient one does. @module */
+import { waitForDoctor } from '../run/doctor.ts';
 import { networkPolicyStep } from '../run/own-cluster-step.ts';
 import type { Step } from '../run/story.ts';
 import { serviceNamespace, members, servers } from './installation.ts';
@@ -42,15 +43,7 @@ export const steps: readonly Step[] = [
     title:
       "kubectl letterlock doctor reads every replica's warnings although NetworkPolicies block the API server's proxy",
     async run(world) {
-      let stdout = '';
-      // On a busy machine, a port forward can miss the doctor's timeout.
-      const hasReadAll = (): boolean => {
-        ({ stdout } = world.tryLetterlock('kubernetes doctor'));
-        return stdout.includes('none on the 3 of 3 replicas that responded');
-      };
-      await world.eventually('doctor did not read every replica', hasReadAll).catch((error: Error) => {
-        throw new Error(`${error.message}\n${stdout}`, { cause: error });
-      });
+      await waitForDoctor(world, ({ stdout }) => stdout.includes('none on the 3 of 3 replicas that responded'));
     },
   }),
   {

@@ -3,6 +3,7 @@
  * the admins have added the image.
  * @module
  */
+import { waitForDoctor } from '../run/doctor.ts';
 import { imageValues } from '../run/installation.ts';
 import type { Step } from '../run/story.ts';
 import type { World } from '../run/world.ts';
@@ -16,13 +17,6 @@ const describeServers = (world: World): string =>
   listPods(world, 'server')
     .map(({ name, image, isReady }) => `${name} ${image} ${isReady ? 'Ready' : 'waiting'}`)
     .join(', ');
-
-interface Check {
-  readonly check: string;
-  readonly level: string;
-  readonly found: string;
-  readonly fix?: string;
-}
 
 export const steps: readonly Step[] = [
   {
@@ -62,15 +56,11 @@ export const steps: readonly Step[] = [
   {
     title: 'kubectl letterlock doctor names the blocked replica, its image and the command that unblocks it',
     async run(world) {
-      const { stdout, stderr } = world.tryLetterlock('kubernetes doctor -o json');
-      if (!stdout.startsWith('{')) throw new Error(`${stdout}${stderr}`);
-      const { checks } = JSON.parse(stdout) as { readonly checks: readonly Check[] };
-      const found = checks.find(({ check }) => check === 'server images');
-      const output = JSON.stringify(found ?? checks);
-      const digest = await world.imageDigest('successor');
-      for (const part of [first, digest, 'letterlock quorum images']) {
-        if (!output.includes(part)) throw new Error(`The doctor's finding does not name ${part}: ${output}`);
-      }
+      const parts = [first, await world.imageDigest('successor'), 'letterlock quorum images'];
+      await waitForDoctor(world, ({ stdout }) => {
+        const finding = /^\w+ +server images:.*/m.exec(stdout)?.[0] ?? '';
+        return parts.every((part) => finding.includes(part));
+      });
     },
   },
   {

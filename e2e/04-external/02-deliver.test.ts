@@ -1,17 +1,8 @@
 /** Checks that secrets are stored in the external etcd, and so survive the replacement of every server. @module */
 import { namespaceObject, waitForWebhookTrust } from '../run/installation.ts';
 import type { Step } from '../run/story.ts';
-import type { World } from '../run/world.ts';
-import { account, bindingObject, writeOrThrow, readingJob, writerPod } from '../run/workloads.ts';
-import { buildWrite, ci, inServiceNamespace, shop } from './service.ts';
-
-/** Checks that a new pod receives the secret. */
-async function expectNewPodToRead(world: World, name: string): Promise<void> {
-  world.apply([readingJob(await world.image('app'), shop, name)]);
-  world.kubectl(`-n ${shop} wait --for=condition=Complete job/${name} --timeout=50s`);
-  const password = world.kubectl(`-n ${shop} logs job/${name} -c app`);
-  if (password !== 'stored') throw new Error(`The pod read ${password}`);
-}
+import { account, bindingObject, writeOrThrow, writerPod } from '../run/workloads.ts';
+import { buildWrite, ci, expectNewPodToRead, inServiceNamespace, shop } from './service.ts';
 
 export const steps: readonly Step[] = [
   {

@@ -121,7 +121,7 @@ export const steps: readonly Step[] = [
       };
       const words = ['create', '-f', '-', '--dry-run=server', '-o', 'json'];
       const input = JSON.stringify(binding);
-      const { stderr } = world.tryKubectl([...words, '--validate=strict'], { input });
+      const { stderr } = world.trySubmit([...words, '--validate=strict'], input);
       if (!stderr.includes('unknown field "spec.workload.namespace"')) throw new Error(`binding accepted: ${stderr}`);
       const output = world.kubectl([...words, '--validate=ignore'], { input });
       const { spec } = JSON.parse(output) as { readonly spec: { readonly workload: object } };

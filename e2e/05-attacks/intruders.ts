@@ -23,7 +23,7 @@ const submitPod =
     const metadata = { name: 'intruder', namespace: ci, annotations };
     const spec = change(podSpec(image, 'deployer') as Spec, world);
     const pod = { apiVersion: 'v1', kind: 'Pod', metadata, spec };
-    return world.tryKubectl(['create', '-f', '-', '--dry-run=server'], { input: JSON.stringify(pod) });
+    return world.trySubmit(['create', '-f', '-', '--dry-run=server'], JSON.stringify(pod));
   };
 const injectAnnotation = { 'letterlock.dev/inject': 'true' };
 const volume = { name: 'letterlock-secrets', emptyDir: {} };

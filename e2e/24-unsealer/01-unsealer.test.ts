@@ -191,6 +191,35 @@ export const steps: readonly Step[] = [
     },
   },
   {
+    title: 'after a restore of older data, the unsealer waits for the admins, and then unseals by itself again',
+    seconds: 700,
+    async run(world) {
+      world.letterlock('key generate --single --out backup.key');
+      world.letterlock('key certificate --key backup.key --name backup --out backup.crt');
+      world.kubectl('letterlock backup --to backup.crt --out older.backup', { seconds: 120 });
+      writePassword(world, shop, 'lost');
+      // A seal and an unseal make sure that the unsealer has seen a newer checkpoint than the backup's.
+      runAs(world, 'anna', 'seal');
+      await waitForUnsealer(world, /"holding"/);
+      runAs(world, 'anna', 'unseal', { status: 6 });
+      runAs(world, 'ben', 'unseal');
+      await waitForUnsealer(world, /"ready"/);
+
+      world.kubectl('letterlock restore older.backup --key backup.key --yes', { seconds: 300 });
+      await waitForListening(world);
+      await waitForUnsealer(world, /"holding"/);
+      strictEqual(listPods(world, 'server').filter(({ isReady }) => isReady).length, 0);
+      runAs(world, 'anna', 'unseal --restored', { status: 6 });
+      runAs(world, 'ben', 'unseal --restored');
+      await waitForUnsealer(world, /"ready"/);
+
+      await stopServers(world);
+      startServers(world);
+      await startReader(world, shop, 'after-restore', 'second');
+      await waitForServers(world);
+    },
+  },
+  {
     title: 'an unsealer outside the cluster unseals through kubectl, and confirms a seal',
     seconds: 420,
     async run(world) {

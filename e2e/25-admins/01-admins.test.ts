@@ -3,40 +3,15 @@
  * as on separate computers.
  * @module
  */
-import { deepStrictEqual, match, notStrictEqual, strictEqual } from 'node:assert';
-import {
-  createDurableValues,
-  helm,
-  listPods,
-  namespaceFlag,
-  servers,
-  waitForServers,
-} from '../04-durable/installation.ts';
+import { deepStrictEqual, match, strictEqual } from 'node:assert';
+import { createDurableValues, helm, listPods, namespaceFlag, waitForServers } from '../04-durable/installation.ts';
 import { namespaceObject } from '../run/installation.ts';
 import { readNextCommand, runAs, startReader, waitForPodPassword, writePassword } from '../run/people.ts';
 import type { Step } from '../run/story.ts';
 import { account, bindingObject, readPassword } from '../run/workloads.ts';
 import type { World } from '../run/world.ts';
+import { approve, unseal, waitForListening } from './quorum.ts';
 import { shop } from './teardown.ts';
-
-/** Has two admins approve a change, and returns the command with which the new admins check their shares. */
-function approve(world: World, options: string, [first, second]: readonly [string, string]): string {
-  const signed = runAs(world, first, `quorum change ${options}`);
-  return readNextCommand(runAs(world, second, readNextCommand(signed)));
-}
-
-function unseal(world: World, [first, second]: readonly [string, string]): void {
-  runAs(world, first, 'unseal', { status: 6 });
-  const output = runAs(world, second, 'unseal');
-  for (const pod of servers) match(output, new RegExp(`^replica +${pod} unsealed`, 'm'));
-  match(output, /The pod runs the pinned image/);
-}
-
-async function waitForListening(world: World): Promise<void> {
-  const isListening = (pod: string): boolean =>
-    world.tryKubectl(`${namespaceFlag} logs ${pod}`).stdout.includes('"msg":"Listening"');
-  await world.eventually('not every server was listening', () => servers.every(isListening), 180);
-}
 
 function countRestarts(world: World): string {
   return world.kubectl(`-n ${shop} get pod running -o jsonpath={..restartCount}`);
@@ -47,7 +22,7 @@ export const steps: readonly Step[] = [
     title: 'Helm installs three replicas for three admins, of whom two can unseal',
     seconds: 480,
     async run(world) {
-      helm(world, 'install --take-ownership', await createDurableValues(world));
+      helm(world, 'install --take-ownership', { ...(await createDurableValues(world)), publisher: { enabled: true } });
       await world.image('app');
       world.letterlock('init admin --name dora');
       world.letterlock('key generate --out writer.key');
@@ -115,23 +90,6 @@ export const steps: readonly Step[] = [
       await world.eventually('a server was still Ready', () => listPods(world, 'server').every((pod) => !pod.isReady));
       runAs(world, 'ben', 'unseal', { status: 3 });
       unseal(world, ['dora', 'carla']);
-    },
-  },
-  {
-    title: 'after the instance key is rotated, the admins unseal with their pins, and other users must pin it again',
-    seconds: 500,
-    async run(world) {
-      await waitForServers(world);
-      const readFingerprint = (): string => /^fingerprint +(\S+)/m.exec(runAs(world, 'anna', 'trust show'))![1]!;
-      const before = readFingerprint();
-      const check = approve(world, '--rotate-instance-key', ['dora', 'anna']);
-      for (const name of ['dora', 'carla', 'anna']) runAs(world, name, check);
-      notStrictEqual(readFingerprint(), before);
-      match(runAs(world, 'writer', 'envelope key', { status: 8 }), /its fingerprint has changed/);
-      world.kubectl(`${namespaceFlag} delete pod -l app.kubernetes.io/component=server`, { seconds: 100 });
-      await waitForListening(world);
-      unseal(world, ['carla', 'dora']);
-      await startReader(world, shop, 'after-rotation', 'second');
     },
   },
 ];

@@ -127,7 +127,7 @@ export const steps: readonly Step[] = [
     },
   },
   {
-    title: 'the CronJob writes a backup and deletes the older one, and the newest is fetched and verified',
+    title: 'the CronJob writes a backup and deletes the older one, and the newest is listed, fetched and verified',
     seconds: 400,
     async run(world) {
       assert.match(readBackupFinding(world), /^warn +backup: no backup has been taken/);
@@ -151,6 +151,9 @@ export const steps: readonly Step[] = [
       setSchedule({ suspend: true });
       const sha256 = /^sha256 +(\w+)/m.exec(run(world, 'backup fetch --out canary.backup'))![1]!;
       assert.ok(readLog().includes(sha256));
+      const listed = run(world, 'backup list').match(/letterlock-\w+\.backup/g) ?? [];
+      assert.equal(listed.length, 1);
+      assert.match(readLog(), new RegExp(`^file +\\S*${listed[0]}$`, 'm'));
       run(world, `backup verify canary.backup --key backup.key --sha256 ${sha256}`);
       await runGrant(world, `delete ${grant}`);
       assert.match(readBackupFinding(world), /backup: the last good backup was taken/);

@@ -1,4 +1,9 @@
-/** Takes one, two and all volumes away from the bundled etcd, and checks that a canary secret survives. @module */
+/**
+ * Takes one, two and all volumes away from the bundled etcd, replaces its certificates, and checks that a canary secret
+ * survives.
+ * @module
+ */
+import { deepStrictEqual, notStrictEqual } from 'node:assert';
 import { buildNewClusterPermit, listEtcdPeers } from '@letterlock/protocol';
 import {
   checkShares,
@@ -13,6 +18,7 @@ import {
   withValues,
 } from '../04-durable/installation.ts';
 import { checkNewPodReads, ci, objects, shop, writePassword } from '../04-durable/workloads.ts';
+import { waitForDoctor } from '../run/doctor.ts';
 import { chart, helmUninstall, namespaceObject, release, waitForWebhookTrust } from '../run/installation.ts';
 import type { Step } from '../run/story.ts';
 import type { World } from '../run/world.ts';
@@ -31,16 +37,11 @@ function loseVolumes(world: World, pods: readonly string[]): void {
 }
 
 /** Waits until `doctor` exits with this status and prints all of these lines. */
-async function waitForDoctor(world: World, status: number, ...lines: readonly RegExp[]): Promise<void> {
-  let output = '';
-  const hasReported = (): boolean => {
-    const outcome = world.tryLetterlock('kubernetes doctor');
-    output = `${outcome.stdout}${outcome.stderr}`;
-    return outcome.status === status && lines.every((line) => line.test(output));
-  };
-  await world.eventually('doctor did not report the expected result', hasReported, 90).catch((error: unknown) => {
-    throw new Error(`${(error as Error).message}\n${output}`, { cause: error });
-  });
+async function waitForFindings(world: World, status: number, ...lines: readonly RegExp[]): Promise<void> {
+  const { stdout: output } = await waitForDoctor(
+    world,
+    (outcome) => outcome.status === status && lines.every((line) => line.test(outcome.stdout)),
+  );
   for (const line of output.split('\n').filter((each) => /etcd|pod CA/.test(each))) world.note(line);
 }
 
@@ -81,7 +82,7 @@ export const steps: readonly Step[] = [
   {
     title: 'doctor finds the members, the quota, the certificates and the CA in order',
     run: (world) =>
-      waitForDoctor(
+      waitForFindings(
         world,
         0,
         /^ok +etcd members: 3 of 3/m,
@@ -91,10 +92,31 @@ export const steps: readonly Step[] = [
       ),
   },
   {
+    title: "the runbook's commands replace etcd's certificates, and the servers reconnect without a restart",
+    seconds: 600,
+    async run(world) {
+      const readCa = (): string =>
+        world.kubectl(`${namespaceFlag} get secret letterlock-etcd-client-tls -o jsonpath={.data.ca\\.crt}`);
+      const listServers = (): string[] => listPods(world, 'server').map(({ uid, restarts }) => `${uid} ${restarts}`);
+      const [caBefore, serversBefore] = [readCa(), listServers()];
+      const secrets = ['member', 'client', 'member-tls', 'client-tls'].map((name) => `letterlock-etcd-${name}`);
+      world.kubectl(`${namespaceFlag} delete secret ${secrets.join(' ')}`);
+      world.kubectl(`${namespaceFlag} delete job -l app.kubernetes.io/component=etcd-certificates`);
+      helm(world, 'upgrade', withValues(world, {}));
+      world.kubectl(`${namespaceFlag} delete pod ${etcdPods}`);
+      await reportRecovery(world, 'replacing the certificates', 180);
+      notStrictEqual(readCa(), caBefore);
+      await waitForServers(world, 180);
+      await checkNewPodReads(world, 'new-certificates', canary);
+      await waitForFindings(world, 0, /^ok +etcd members: 3 of 3/m, /^ok +etcd certificates/m);
+      deepStrictEqual(listServers(), serversBefore);
+    },
+  },
+  {
     title: 'when the other two members lose their volumes, they wait, and doctor fails',
     async run(world) {
       loseVolumes(world, members.slice(0, 2));
-      await waitForDoctor(world, 1, /^FAIL +etcd members: no quorum is possible/m);
+      await waitForFindings(world, 1, /^FAIL +etcd members: no quorum is possible/m);
     },
   },
   {
@@ -107,7 +129,7 @@ export const steps: readonly Step[] = [
       await reportRecovery(world, 'two lost volumes', 300);
       await waitForServers(world);
       await checkNewPodReads(world, 'survivor', canary);
-      await waitForDoctor(world, 0, /^ok +etcd members: 3 of 3/m);
+      await waitForFindings(world, 0, /^ok +etcd members: 3 of 3/m);
     },
   },
   {
@@ -124,7 +146,7 @@ export const steps: readonly Step[] = [
         `${namespaceFlag} wait --for=condition=Complete job -l app.kubernetes.io/component=etcd-certificates`,
       );
       world.kubectl(`${namespaceFlag} delete pod ${etcdPods}`);
-      await waitForDoctor(world, 1, /^FAIL +etcd members: every volume is empty/m);
+      await waitForFindings(world, 1, /^FAIL +etcd members: every volume is empty/m);
       const log = world.kubectl(`${namespaceFlag} logs ${members[0]} --tail=1`);
       if (!log.includes('run kubectl letterlock doctor')) throw new Error(`The member did not say what to do: ${log}`);
     },
@@ -135,7 +157,7 @@ export const steps: readonly Step[] = [
     async run(world) {
       helmUninstall(world, serviceNamespace);
       helm(world, 'install --take-ownership', withValues(world, {}));
-      await waitForDoctor(world, 1, /^FAIL +etcd members: every volume is empty/m);
+      await waitForFindings(world, 1, /^FAIL +etcd members: every volume is empty/m);
       const { state, members: peers } = buildNewClusterPermit(listEtcdPeers(members.length, serviceNamespace), '');
       const patch = JSON.stringify({ data: { state, members: peers } });
       world.kubectl(`${namespaceFlag} patch configmap letterlock-etcd-permit --type merge -p ${patch}`);

@@ -135,10 +135,18 @@ export class World implements Disposable {
     const items =
       typeof manifest === 'string' ? manifest : JSON.stringify({ apiVersion: 'v1', kind: 'List', items: manifest });
     const words = 'apply -f -';
-    let outcome = this.tryKubectl(words, { input: items });
+    requireSuccess('kubectl', words, this.trySubmit(words, items));
+  }
+
+  /**
+   * Runs a kubectl command that submits a manifest, and returns the outcome even if it fails. Retries if a busy machine
+   * made the webhook miss its deadline, so that a refusal is the webhook's own.
+   */
+  trySubmit(words: string | readonly string[], input: string): Outcome {
+    let outcome = this.tryKubectl(words, { input });
     for (let retries = 0; retries < maxWebhookRetries && isWebhookTimeout(outcome.stderr); retries += 1)
-      outcome = this.tryKubectl(words, { input: items });
-    requireSuccess('kubectl', words, outcome);
+      outcome = this.tryKubectl(words, { input });
+    return outcome;
   }
 
   /** Runs `kubectl get` and returns the parsed JSON. */
