@@ -57,8 +57,9 @@ export const steps: readonly Step[] = [
       await waitForPassword(world, 'orders', 'second-value');
       await waitForReason(world, 'orders', 'Published');
       const readVersions = (): string =>
-        world.kubectl(`-n ${web} get secret/orders lsb/registry -o jsonpath={..resourceVersion}`);
+        world.kubectl(`-n ${web} get secret/orders lsb/registry -o jsonpath={.items[*].metadata.resourceVersion}`);
       const before = readVersions();
+      match(before, /^\d+ \d+$/);
       await sleep((restoreSeconds + 2) * 1000);
       strictEqual(readVersions(), before);
     },

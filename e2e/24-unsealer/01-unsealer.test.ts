@@ -154,8 +154,9 @@ export const steps: readonly Step[] = [
       await waitForServers(world, 180);
       // The log is that of the new container, so it shows that the unsealer itself has restarted and unsealed.
       match(world.kubectl(`${namespaceFlag} logs ${deployment}`), /"event":"unsealed"/);
+      const restarts = '{.items[*].status.containerStatuses[*].restartCount}';
       match(
-        world.kubectl(`${namespaceFlag} get pods -l app.kubernetes.io/component=unsealer -o jsonpath={..restartCount}`),
+        world.kubectl(`${namespaceFlag} get pods -l app.kubernetes.io/component=unsealer -o jsonpath=${restarts}`),
         /^[1-9]/,
       );
     },

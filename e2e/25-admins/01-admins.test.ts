@@ -14,7 +14,10 @@ import { approve, unseal, waitForListening } from './quorum.ts';
 import { shop } from './teardown.ts';
 
 function countRestarts(world: World): string {
-  return world.kubectl(`-n ${shop} get pod running -o jsonpath={..restartCount}`);
+  const counts = '{.status.initContainerStatuses[*].restartCount},{.status.containerStatuses[*].restartCount}';
+  const output = world.kubectl(`-n ${shop} get pod running -o jsonpath=${counts}`);
+  match(output, /^[\d ]+,[\d ]+$/);
+  return output;
 }
 
 export const steps: readonly Step[] = [
